@@ -33,6 +33,8 @@ package struct PeerResponder: Sendable {
     package let depositRoom = SharingMemoryBudget()
     let parts = SubmissionParts()
 
+    private var now: Date { Date(timeIntervalSince1970: Double(clock()) / 1_000) }
+
     private var providers: [any PeerEndpointProvider.Type] {
         node.features.all((any PeerEndpointProvider.Type).self)
     }
@@ -130,6 +132,9 @@ package struct PeerResponder: Sendable {
         {
             guard let response = try await laterMember(route, request) else { throw refusal }
             return response
+        } catch let refusal as PeerRefusal where refusal.code == .struck && name == nil {
+            guard case .blocks(let wanted) = route else { throw refusal }
+            peer = try await node.peers.peer(certificate: der, at: now, following: wanted.height)
         }
         if case .fragments = route, name == nil {
             return try await fragments(request, of: peer, on: channel)
@@ -209,8 +214,7 @@ package struct PeerResponder: Sendable {
 
     /// The ledger's node for a certificate. Also exempts its connection from idle eviction.
     package func peer(_ der: [UInt8], on channel: any Channel) async throws -> PeerDirectory.Node {
-        let peer = try await node.peers.peer(
-            certificate: der, at: Date(timeIntervalSince1970: Double(clock()) / 1_000))
+        let peer = try await node.peers.peer(certificate: der, at: now)
         try connections.keep(channel, for: peer.member)
         return peer
     }

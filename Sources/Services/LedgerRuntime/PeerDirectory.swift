@@ -91,7 +91,12 @@ package struct PeerDirectory: Sendable {
 
     /// The node whose certificate this is: it names a node in service and holds its key, was issued
     /// by that node's member, and is valid at `time`. That the peer holds the key is TLS's matter.
-    package func peer(certificate der: [UInt8], at time: Date) async throws -> Node {
+    ///
+    /// - Parameter following: the first block that it asks for. A removed member may still fetch
+    ///   the blocks up to its removal, or a node that was off would never learn of it.
+    package func peer(certificate der: [UInt8], at time: Date, following: UInt64 = .max)
+        async throws -> Node
+    {
         let known = PeerDirectory.validated.withLock { $0[ByteKey(der)] }
         guard let certificate = known?.certificate ?? (try? MemberCertificate(der: der)),
             let key = known?.key ?? PeerDirectory.key(of: certificate)
@@ -103,10 +108,11 @@ package struct PeerDirectory: Sendable {
             throw PeerRefusal(
                 .unknownKey, "the peer's key belongs to no node on the ledger")
         }
-        guard try state.member(node.member)?.isStruck != true else {
+        if let member = try state.member(node.member), member.isStruck, following > member.until {
             throw PeerRefusal(.struck, "the peer's member was removed from the network")
         }
-        guard !node.isRetired else {
+        guard try state.overlay.value(.node(node.id), as: WireNodeState.self)?.retired == false
+        else {
             throw PeerRefusal(.retired, "the peer's node was retired")
         }
         let encoded = try state.member(node.member)?.authorities ?? []

@@ -15,6 +15,7 @@ import Synchronization
 /// read it. Nothing is stored.
 package final class MemberCalls: Sendable {
     private let state: LedgerState
+    private let own: Identifier
     private unowned let services: FeatureServices
     private let environment = Mutex<WorkerEnvironment?>(nil)
 
@@ -27,6 +28,7 @@ package final class MemberCalls: Sendable {
 
     init(_ context: NodeContext) {
         state = context.records.state
+        own = context.identity.member
         services = context.services
     }
 
@@ -49,7 +51,7 @@ package final class MemberCalls: Sendable {
     ) async throws -> Answer {
         let known = try state.member(member)
         let memberName = known?.description_p.name ?? "the member"
-        try state.requireTakingPart(member)
+        for party in [own, member] { try state.requireTakingPart(party) }
         var random = SystemRandomNumberGenerator()
         var request = CallMessage.Request(
             id: "\(Identifier(using: &random))", name: name, body: try CallMessage.body(question))

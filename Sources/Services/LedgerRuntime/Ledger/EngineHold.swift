@@ -7,7 +7,6 @@ import Synchronization
 final class EngineHold: Sendable {
     private let reason = Mutex<NodeError?>(nil)
     let guards = Mutex(WriteGuards())
-    let isDismissed = Atomic(false)
     /// A replacement of the orderer that this node has verified, and may not have applied yet.
     let replacement = Mutex<WireOrdererState?>(nil)
 
@@ -29,16 +28,11 @@ extension LedgerEngine {
         let own = FailureLog.attempt("reading this member") {
             try state.member(keys.identity.member)
         }
-        guard own?.isStruck == true || holding.isDismissed.load(ordering: .relaxed) else {
-            return nil
-        }
+        guard let own, own.isStruck else { return nil }
         return NodeError(
-            .memberLeft, "\(own?.description_p.name ?? "this member") has left the network",
+            .memberLeft, "\(own.description_p.name) has left the network",
             hint: "its records can still be read and exported, but no longer changed")
     }
-
-    /// Takes the ordering node's word for it, since a node that was off misses the block.
-    package func noteDeparture() { holding.isDismissed.store(true, ordering: .relaxed) }
 
     /// Set before the engine runs.
     package var guards: WriteGuards {

@@ -103,7 +103,6 @@ package final class Follower: Sendable {
                     note(Follower.words(error))
                 }
             } catch {
-                if (error as? PeerRefusal)?.code == .struck { engine.noteDeparture() }
                 note(Follower.words(error))
             }
             // Where etcd takes over, writes wait for it.
