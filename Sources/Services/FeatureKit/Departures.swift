@@ -39,8 +39,21 @@ extension LedgerState {
 extension CairnNode {
     /// What removing a member would affect, as far as this node knows.
     package func effects(ofRemoving member: Identifier) throws -> [String] {
-        try services.all((any DepartureSource).self).flatMap { try $0.effects(ofRemoving: member) }
+        let sources = services.all((any DepartureSource).self)
+        return try obstacles(member) + sources.flatMap { try $0.effects(ofRemoving: member) }
             + storageEffects(member) + ledgerEffects(member)
+    }
+
+    /// Why the ledger will not carry the removal out.
+    private func obstacles(_ member: Identifier) throws -> [String] {
+        if try Consensus.etcd(engine.state.overlay) == nil,
+            try engine.leader.flatMap(peers.node)?.member == member
+        {
+            return ["It cannot be removed while its node orders. Replace that node first."]
+        }
+        guard member != identity.member, try peers.members().count(where: { $0.until == nil }) == 2
+        else { return [] }
+        return ["It must agree, since neither of two members can remove the other."]
     }
 
     private func storageEffects(_ member: Identifier) throws -> [String] {

@@ -10,7 +10,6 @@ struct RemovalHandler: RouteHandler {
     let context: RouteContext
 
     struct Removal: Codable, APIDescribed {
-        static let schemaName: String? = "Removal"
         let effects: [String]
     }
 

@@ -54,8 +54,8 @@ final class LedgerLink: Sendable {
             do {
                 _ = try await client.post("\(base)/head", [])
             } catch {
-                // Release 0.4.0 lacks the route.
-                guard case .refused(404, _) = error else { throw error }
+                // A refusal is an answer too. A removed member gets one, but still gets blocks.
+                guard case .refused = error else { throw error }
             }
             isSlow = start + Self.slowGreeting < .now
         }

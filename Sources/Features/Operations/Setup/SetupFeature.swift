@@ -86,6 +86,7 @@ extension SetupFeature: PageContributor {
         let node = handlers.node
         guard case .home = slot, let caller = call.caller, caller.holds(.administrator),
             caller.member == node.identity.member, !node.identity.genesis.body.parameters.sample,
+            node.engine.departure == nil,
             FileSystem.isAbsent(node.configuration.directory.backups)
                 && node.services.all(ContinuousBackup.self).isEmpty
                 || FileSystem.exists(node.configuration.directory.recoveryKey)

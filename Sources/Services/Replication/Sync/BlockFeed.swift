@@ -32,6 +32,7 @@ package struct BlockFeed: Sendable {
         while !isOver(next), !Task.isCancelled {
             let (tip, headerBytes) = engine.head
             while next <= tip.height {
+                if isOver(next) { return }
                 guard let block = try reader.block(next) else {
                     throw NodeError(.damaged, "block \(next) is missing from the chain")
                 }

@@ -78,6 +78,8 @@ import Testing
             try await net[2].start()
             try await net[2].administrator.wait("/readyz", for: "Practice has left the network")
             #expect(net[2].node.engine.head.tip.height == removal)
+            let page = try await net[2].administrator.page("/network")
+            #expect(!page.contains("unavailable") && !page.contains("Not final yet"), "\(page)")
         }
     }
 }

@@ -88,7 +88,7 @@ struct OrderingHealth: Codable, Sendable {
     let etcd: Cluster?
 
     enum State: String, Codable, CaseIterable, Sendable {
-        case healthy, unavailable, recovering, halted
+        case healthy, unavailable, recovering, halted, left
     }
 
     struct Cluster: Codable, Sendable {
@@ -112,7 +112,10 @@ struct OrderingHealth: Codable, Sendable {
         let refusal = engine.halted?.message ?? engine.held?.message ?? space
         let follows = node.followStatus
         kind = status == nil ? "local" : "etcd"
-        if engine.halted != nil {
+        if let own = try engine.state.departedName(of: node.identity.member) {
+            state = .left
+            summary = "\(own) has left the network. This node serves reads but refuses writes."
+        } else if engine.halted != nil {
             state = .halted
             summary = "This node has halted. It serves reads but refuses writes."
         } else if status?.isRecovering == true {
@@ -130,7 +133,8 @@ struct OrderingHealth: Codable, Sendable {
             state = .healthy
             summary = "Ordering by \(orderer) is healthy."
         }
-        let cause = state == .healthy ? nil : refusal ?? status?.problem ?? follows?.problem
+        let isExpected = state == .healthy || state == .left
+        let cause = isExpected ? nil : refusal ?? status?.problem ?? follows?.problem
         let skew = status.flatMap { $0.isClockSkewed ? abs($0.clockOffsetMs) / 1_000 : nil }
         problems =
             [
@@ -168,6 +172,10 @@ struct FinalityHealth: Codable, Sendable {
             try node.reader.height(sealedBySize: $0.size)
         }
         blocksBehind = head - min(final ?? 0, head)
+        guard try node.engine.state.overlay.takesPart(node.identity.member) else {
+            summary = "This node no longer learns which blocks are final."
+            return
+        }
         let words = rule.quorum == .majority ? "a majority" : "more than two thirds"
         let noun = rule.validators.count == members ? "member" : "validator"
         // With two members, a majority is both.

@@ -10,7 +10,7 @@ extension OfflineFeature: SiteNoticeContributor, LogInPageContributor {
         let node = handlers.node
         if node.engine.departure != nil {
             let words = localized(
-                "This provider has left the network. Its records can be read, but not changed.")
+                "This organisation has left the network. Its records can be read, but not changed.")
             return { $0.element("p", [("class", "site-notice"), ("id", "left")], words) }
         }
         let notice = SiteNotice(
