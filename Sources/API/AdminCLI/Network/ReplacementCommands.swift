@@ -110,7 +110,10 @@ struct OrderingApproveCommand: AsyncParsableCommand {
         guard !output.json else {
             return Output.report(list: proposals.map { "\($0.transaction.id)" })
         }
-        if proposals.isEmpty { Output.line("no proposal to replace the ordering node is open") }
+        if proposals.isEmpty {
+            Output.line("no proposal to replace the ordering node is open")
+            if let at { Output.line("if the node at \(at) has taken over, this one now follows it") }
+        }
         for proposal in proposals { Output.line("\(proposal.transaction.id)  \(proposal.words)") }
     }
 }

@@ -94,7 +94,7 @@ struct BackupTests {
         let fragments = "00"
         try FileSystem.makeDirectory("\(path)/providers/3/\(fragments)", mode: 0o700)
         for unreadable in [
-            "chain/~", "catalogue/~", "providers/3/\(fragments)/~", "peer", "timestamps",
+            "chain/~", "catalogue/~", "providers/3/\(fragments)/~", "peer/addresses", "timestamps",
             "evidence", "providers/3/journal/\(String(repeating: "0", count: 32))",
         ] {
             let place = "\(path)/\(unreadable)"

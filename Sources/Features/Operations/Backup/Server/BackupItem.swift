@@ -41,6 +41,8 @@ enum BackupItem {
             .folder(BackupFolder("access/beside", filesMayVanish: true), isFixed: true),
             // Behind the chain, which has a root over them.
             .log("access/log", mayLack: true), .vault, .file("lost"), .file("peer/signatures"),
+            // The founder's address alone leads nowhere once its node has been replaced.
+            .file("peer/addresses"),
             .folder(BackupFolder("evidence")), .folder(BackupFolder("witness")),
         ]
         return items + folders.filter { !$0.precedesChain }.map { .folder($0) }

@@ -159,7 +159,7 @@ package struct Restore: Sendable {
         switch (parts.first, parts.count) {
         case ("chain", 2), ("catalogue", 2), ("evidence", 2), ("timestamps", 2), ("witness", 2):
             return true
-        case ("peer", 2): return parts[1] == "signatures"
+        case ("peer", 2): return ["signatures", "addresses"].contains(parts[1])
         case ("providers", 4), ("outbox", 2): return true
         case ("channels", 4): return ["chain", "evidence", "peer"].contains(parts[2])
         case ("access", 3): return ["log", "beside"].contains(parts[1])

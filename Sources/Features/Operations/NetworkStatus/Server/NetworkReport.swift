@@ -141,6 +141,9 @@ struct OrderingHealth: Codable, Sendable {
                 cause, status?.contradiction.map { "found since startup: \($0)" },
                 skew.map { "this node's clock and etcd's differ by \($0) s" },
             ].compactMap { $0 }
+            + (node.main.outage?.proposals ?? []).map { _ in
+                "a proposal to replace it is open: see `cairn network ordering approve`"
+            }
             + node.consortium.forkedMembers.map {
                 "the ledger of \(name($0)) differs from this one"
             }
