@@ -258,6 +258,8 @@ enum PatientPage {
                     } else if isOwn {
                         html.linkButton(
                             localized("Connect \(member.name)"), "/patients/\(patient)/sharing")
+                    } else if member.reason == .unconfirmed {
+                        html.linkButton(localized("Compare the records"), "/identity/\(patient)")
                     } else {
                         html.linkButton(
                             localized("Request access"),

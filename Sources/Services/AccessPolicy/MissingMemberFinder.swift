@@ -44,6 +44,8 @@ package struct MissingMember: Sendable, Hashable {
         case notAsked
         /// It has left the network, and its copies here no longer change.
         case left
+        /// It shares a Patient who is probably the same person, and staff have not linked them.
+        case unconfirmed
         /// The reader's emergency opened a Patient there too, which is not linked to this one.
         case unlinked
         /// See ``RecordLossSource``.
@@ -68,6 +70,8 @@ package struct MissingMember: Sendable, Hashable {
             "\(name) did not answer in time. Its records may be missing or out of date."
         case .notAsked: "\(name) was not asked. It may hold records of this patient."
         case .left: "\(name) has left the network. Its records here are no longer updated."
+        case .unconfirmed:
+            "\(name) shares a record that may be this patient's. It counts once staff link it."
         case .unlinked: "\(name) has a separate record that also matches your emergency."
         case .lost(0): "\(name) has lost records. Entries may be missing or out of date."
         case .lost(let sinceMs):
@@ -168,6 +172,9 @@ package struct MissingMemberFinder: Sendable {
         }
         for holder in inquiries.flatMap(\.holders) {
             gaps[holder.member] = (.notShared, holder.record)
+        }
+        for copy in inquiries.flatMap(\.unconfirmed) {
+            gaps[copy.member] = (.unconfirmed, copy.record)
         }
         return gaps
     }

@@ -39,6 +39,8 @@ package struct MemberInquiry: Sendable {
     package var unreached: [Identifier] = []
     /// The Patients that they revealed, and do not share.
     package var holders: [LinkedPatient] = []
+    /// Shared Patients that are probably the same person, and await staff's decision.
+    package var unconfirmed: [LinkedPatient] = []
     /// The Patients that it opened to the reader, at any member.
     package var opened: [LinkedPatient] = []
 

@@ -62,6 +62,8 @@ extension RecordReader {
             where targets.count == 1 && SearchPlan.personParameters.contains(parameter) {
                 emptyFor = try records.index.current(type: "Patient", fhirID: targets[0].id)?.record
             }
+            // A link adds targets, and must not change the answer if it is hidden.
+            if plan.people.count == 1 { emptyFor = emptyFor ?? plan.people[0].record }
         }
         let withheld = adding(
             warnings + upgradeWarnings(plans),

@@ -44,7 +44,7 @@ package struct PatientOverview {
         let silent = missing.filter { $0.reason == .unreachable }.map(\.name)
         let unasked = missing.filter { $0.reason == .notAsked }.map(\.name)
         let unshared = missing.filter {
-            [.notShared, .partlyShared, .unlinked].contains($0.reason)
+            [.notShared, .partlyShared, .unconfirmed, .unlinked].contains($0.reason)
         }
         .map(\.name)
         gaps += missing.filter(\.isLost).map { translated($0.sentence) }

@@ -187,11 +187,11 @@ extension PatientLinks: PatientLinkSource {
         let queued = try access.services[ReviewQueue.self].copies(like: record, for: reader)
             .filter(\.comparison.isPlausible)
             .map { LinkedPatient(member: $0.other.member, record: $0.other.record) }
-        let answered = found.holders.map(\.patient)
         var inquiry = MemberInquiry()
         inquiry.asked = found.asked
         inquiry.unreached = found.unreached
-        inquiry.holders = queued.filter { !answered.contains($0) } + answered
+        inquiry.holders = found.holders.map(\.patient)
+        inquiry.unconfirmed = queued
         return inquiry
     }
 }

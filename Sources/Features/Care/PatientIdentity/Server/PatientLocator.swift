@@ -50,6 +50,7 @@ final class PatientLocator: Sendable {
     /// How long a new objection can go unnoticed. Each question is audited.
     private static let answerLifetime = Duration.seconds(60)
     /// How long a failure is cached, so that the next pages do not wait for an unreachable member.
+    /// So is an answer without a match: that member may register the patient at any moment.
     private static let silenceLifetime = Duration.seconds(5)
     /// A page must not wait long for a member that hangs. An explicit request waits longer.
     private static let pageWait = Duration.milliseconds(500)
@@ -189,7 +190,7 @@ final class PatientLocator: Sendable {
                     let answer: MatchAnswer? = await FailureLog.attempt("sending a patient match") {
                         try await send(question, to: key.member, note, request, within: limit)
                     }
-                    let lifetime = answer == nil ? Self.silenceLifetime : Self.answerLifetime
+                    let lifetime = answer?.match == nil ? Self.silenceLifetime : Self.answerLifetime
                     answers.withLock { $0[key] = (answer, .now + lifetime) }
                 }
             }
