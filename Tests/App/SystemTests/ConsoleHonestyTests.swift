@@ -141,7 +141,11 @@ struct ConsoleHonestyTests {
         let browser = try await console.browser(width: 1_280)
         try await browser.open("\(console.url)/patients?q=nobody")
         try await browser.wait("document.querySelector('#emergency[open] form[data-ready]')")
-        try await browser.run("document.querySelector('#emergency button').click()")
+        try await browser.run(
+            """
+            document.querySelector('#emergency [name=name]').value = 'Okafor';
+            document.querySelector('#emergency button').click()
+            """)
         let link = "document.querySelector('#emergency [role=status] a')"
         try await browser.wait("\(link)?.pathname === '/keys'")
         try await browser.run("\(link).click()")

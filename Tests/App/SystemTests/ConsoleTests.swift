@@ -36,7 +36,8 @@ struct ConsoleTests {
         try await Self.signal(console, browser)
         try await Self.files(console, browser)
         try await Self.emergency(console, browser)
-        #expect(try await browser.complaints() == [])
+        let complaints = try await browser.complaints()
+        #expect(complaints == [])
         try await browser.quit()
     }
 

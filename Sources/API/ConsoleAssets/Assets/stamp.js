@@ -6,7 +6,7 @@ import { answered, meanings } from "./passkey.js";
 import { concat, domain, domainDigest, hex, Message, sha256, signed, unhex, utf8 } from "./wire.js";
 
 /** Of whoever is logged in: network, person, passkeys and, in a demo, the keys that its node has. */
-export const own = document.getElementById("stamping").dataset;
+export const own = document.getElementById("stamping")?.dataset ?? {};
 
 /** The node's time in milliseconds, by which it judges: this device's clock may be minutes off. */
 function nodeTime() {

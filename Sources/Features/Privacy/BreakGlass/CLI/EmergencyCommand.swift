@@ -119,7 +119,9 @@ extension GrantedAccess {
 
     private var lines: [String] {
         var found = patients
-        if matches.isEmpty { found = ["no matching patient is available yet"] }
+        if matches.isEmpty {
+            found = ["no matching patient " + (problem == nil ? "was found" : "is available yet")]
+        }
         if matches.count > patients.count { found.append("several patients match: choose one") }
         guard let set = emergencySet else { return found }
         return found + [
