@@ -85,7 +85,7 @@ struct Checklist: RouteHandler {
         }
         let check = await Check.run("work") { try isStaffed(kind.staffRole, start.advice) }
         let link = try caller.holds(kind.staffRole) ? start.link : ("People", "/people")
-        return steps + [Step(title: "Start the work", check: check, link: link)]
+        return steps + [Step(title: "Give staff their role", check: check, link: link)]
     }
 
     /// Where the work of a member that runs no clinic begins.
@@ -279,7 +279,7 @@ struct Checklist: RouteHandler {
         else {
             return Check(
                 .failed,
-                "Every doctor and nurse here reads all records, also on HIV or mental health.",
+                "All clinical staff here read all records, also on HIV or mental health.",
                 remedy: "We propose that only the treating team does.")
         }
         let who =

@@ -62,8 +62,11 @@ extension PeopleHandler {
                 "active": true,
             ])
         members.add("name", [JSONObject(["text": values["name"]])])
-        try await save(
-            [.putting("Practitioner", id: known?.row.fhirID ?? "\(person)", members)], values)
+        let entry = JSONObject.putting("Practitioner", id: known?.row.fhirID ?? "\(person)", members)
+        // Without a reader: the administrator's role reads no records, not even this one.
+        let request = WriteRequest(
+            caller: try caller, idempotencyKey: values.idempotencyKey, base: call.serverBase)
+        _ = try await BundleProcessor(records, request).process(JSONObject.transaction([entry]).bytes)
     }
 
     private func nameField(_ initial: String) -> Field {
