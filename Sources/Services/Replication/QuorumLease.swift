@@ -99,7 +99,7 @@ package final class QuorumLease: Sendable {
         guard isSilent(forMs: maxMs) else { return nil }
         return NodeError(
             .unavailable,
-            "this node has not heard from a majority of the members for \(maxMs / 1_000) s, "
+            "this node has not heard from a majority of the validators for \(maxMs / 1_000) s, "
                 + "and cannot know whether they still share their "
                 + (isSensitive ? "sensitive records" : "records"),
             hint: "ask the custodian; shared copies are readable again once a majority is "

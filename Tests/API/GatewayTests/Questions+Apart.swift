@@ -20,6 +20,7 @@ extension Question {
         "logConsistency", "logInclusion", "logTimestamps", "stampedCheckpoint", "timestamp",
         "addCheckpoint", "snapshot", "audit", "network", "events", "invite", "joinRequests",
         "ordering", "checkEtcd", "removal", "departures", "erasures",
+        "surveyOrdererOutage", "replaceOrderer",
         "erasure", "erasureCertificate", "erasureAbsence", "emergencies",
         // People, their keys, and votes.
         "peopleList", "personPage", "enrolPerson", "enrolPersonSubmit", "namePerson",

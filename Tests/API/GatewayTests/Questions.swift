@@ -235,7 +235,12 @@ struct Question: Sendable {
             return patch
         }
         let relayed = ["connections", "consents", "invitations"].map { name in
-            var question = Question("POST", "/api/v1/portal/parent/\(name)")
+            let zeros = String(repeating: "0", count: 32)
+            let acceptance = #"{"member":"\#(zeros)","invitation":"\#(zeros + zeros)","stamp":""}"#
+            let path = "/api/v1/portal/parent/\(name)"
+            var question =
+                name == "invitations"
+                ? Question("POST", path, body: acceptance) : Question("POST", path)
             question.tells = .patient
             return question
         }

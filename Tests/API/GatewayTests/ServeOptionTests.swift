@@ -40,10 +40,12 @@ struct ServeOptionTests {
             func value(_ number: Int) -> Any {
                 if isFlag { return number == 1 }
                 if isNumber { return number }
+                if flag == "kind" { return ["hospital", "practice"][number - 1] }
                 return isList || flag == "etcd" ? ["\(number)"] : "\(number)"
             }
+            let first = flag == "kind" ? "hospital" : "1"
             let needed = flag == "snapshot" ? ["--join=link"] : []
-            let arguments = needed + [isFlag ? "--\(flag)" : "--\(flag)=1"]
+            let arguments = needed + [isFlag ? "--\(flag)" : "--\(flag)=\(first)"]
             let expected = "\(try command([:], arguments))"
             #expect("\(try command([name: NSNull()], needed))" != expected, "\(name)")
             #expect("\(try command([name: value(1)], needed))" == expected, "\(name)")

@@ -106,7 +106,7 @@ struct NetworkLagTests {
     }
 
     /// While the ordering node is away the follower says so, and is of use for reads.
-    @Test func withoutTheOtherNodeItSaysThatItOnlyReads() async throws {
+    @Test func withoutTheOtherNodeItSaysThatItIsOffline() async throws {
         let network = try await Network.pair()
         try await write(try network.second(), 1)
         try await network.agree()
@@ -116,7 +116,7 @@ struct NetworkLagTests {
             let ready = try await HTTPClient(url: clinic.url).get("/readyz")
             #expect(ready.status == 200, "\(ready)")
             return (
-                ready.text.contains("not following: reads only; up to date at last contact"),
+                ready.text.contains("taking offline writes; up to date at last contact"),
                 ready.text
             )
         }

@@ -87,8 +87,15 @@ import Testing
         try await desk.see("Withdraw")
         try await desk.look("votes")
 
-        try await enrol(at: desk, hospital)
-        try await browser.forget()
+        // A browser of her own, since a device with two passkeys would pick one at random.
+        let officer = Desk(browser: try await Browser.start(width: 1_600), url: desk.url)
+        try await officer.browser.addAuthenticator()
+        try await enrol(officer, at: desk)
+        try await browser.quit()
+        try await review(at: officer, hospital)
+    }
+
+    private func review(at desk: Desk, _ hospital: RunningServer) async throws {
         try await desk.open("/")
         try await desk.click("Log in with a passkey")
         try await desk.see("Break-glass accesses to review")
@@ -108,10 +115,10 @@ import Testing
         try await desk.open("/access-report")
         try await desk.see("needs a closer look")
         try await desk.look("insider-report")
-        try await browser.quit()
+        try await desk.browser.quit()
     }
 
-    private func enrol(at desk: Desk, _ hospital: RunningServer) async throws {
+    private func enrol(_ officer: Desk, at desk: Desk) async throws {
         try await desk.open("/people/new")
         try await desk.fill("name", "Imke Roth")
         try await desk.fill("role", "auditor")
@@ -126,14 +133,11 @@ import Testing
         try await desk.click("Create invitation")
         try await desk.see("scan this code")
         let link = try await desk.browser.text("document.getElementById('invitation').textContent")
-        try await desk.browser.forget()
-        try await desk.browser.open(link)
-        try await desk.see("Create a passkey")
-        try await desk.click("Create a passkey")
-        try await desk.see("Tell the staff this code")
-        let code = try await desk.browser.text("document.getElementById('code').textContent")
-        try await desk.look("invitation")
-        try await desk.logIn(hospital)
+        try await officer.browser.open(link)
+        try await officer.click("Create a passkey")
+        try await officer.see("Tell the staff this code")
+        let code = try await officer.browser.text("document.getElementById('code').textContent")
+        try await officer.look("invitation")
         try await desk.open("/people")
         try await desk.look("people")
         try await desk.open("/home")

@@ -74,7 +74,7 @@ import Testing
             separator: "<article>")
         #expect(columns.count == 3)
         #expect(columns.contains { $0.contains("<h3>Hart, Clinic") && $0.contains("Operate") })
-        #expect(try await !colleague.page(sent).contains("Wait and see"))
+        #expect(try await colleague.page(sent).contains("Wait and see"))
         #expect(try await colleague.post(sent + "/close").status == 403)
         try await doctor.save(sent + "/close")
         #expect(try await doctor.find("ServiceRequest?status=completed").count == 2)

@@ -105,7 +105,7 @@ extension Story {
         paths += [
             "/api/v1/patient-links/\(ada)", "/identity/\(ada)", "/identity/\(adaAtClinic)/\(ada)",
             "/identity/\(ada)/\(ben)", "/fhir/Patient/\(adaAtClinic)/$everything",
-            "/patients/\(adaAtClinic)",
+            "/patients/\(adaAtClinic)", "/api/v1/network/removals/\(self[.clinic].id)",
         ]
     }
 
