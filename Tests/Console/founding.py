@@ -135,7 +135,7 @@ class Network:
 
     def check_rights(self) -> None:
         """The admissions were the only votes."""
-        self.insurer.look("checklist", "Start the work")
+        self.insurer.look("checklist", "Give staff their role")
         assert "Register or import patients" not in self.insurer.text("main")
         self.insurer.open("/members")
         self.insurer.look("members", "Meridian Health")

@@ -141,7 +141,9 @@ private struct SignInBench {
         var url = node.url + "/console/account"
         if breakGlass {
             let bearer = "Authorization: Bearer \(try await node.client().token ?? "")"
-            let left = try await curl(["-H", bearer, "-d", "identifier=1&name=a&reason=unconscious", url])
+            let left = try await curl([
+                "-H", bearer, "-d", "identifier=1&name=a&reason=unconscious", url,
+            ])
             url = try #require(try JSONText(Data(left.utf8))["location"]?.text, "\(left)")
         }
         let ended = try await curl(["-o", "/dev/null", "-w", "%{http_code}", url])

@@ -112,7 +112,9 @@ struct OrderingApproveCommand: AsyncParsableCommand {
         }
         if proposals.isEmpty {
             Output.line("no proposal to replace the ordering node is open")
-            if let at { Output.line("if the node at \(at) has taken over, this one now follows it") }
+            if let at {
+                Output.line("if the node at \(at) has taken over, this one now follows it")
+            }
         }
         for proposal in proposals { Output.line("\(proposal.transaction.id)  \(proposal.words)") }
     }

@@ -65,6 +65,16 @@ extension Speaking {
 
 @Suite("Patient links", .features)
 struct LinkTests {
+    @Test func aCopyThatAwaitsItsLinkIsNotCalledUnshared() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let local = try await hospital.register("h", number: nil)
+        try await clinic.send(try await clinic.register("c", number: nil), to: hospital)
+        let missing = try await hospital.reader.missing.members(asking: local)
+        #expect(missing.map(\.reason) == [.unconfirmed])
+        #expect(try await nodes.stopAndVerify().isEmpty)
+    }
+
     @Test func aCopyIsLinkedUntilStaffSayOtherwise() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()

@@ -82,6 +82,17 @@ struct BackupTests {
         try await restored.stop()
     }
 
+    /// A follower needs them to find the successor of an ordering node that is gone.
+    @Test func theOtherNodesAddressesAreRestored() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path + "/node")
+        let other = Identifier.random()
+        AddressBook(node.directory).add([(other, "https://clinic.example:9443")], atMs: 1)
+        try backup(node, folder)
+        let restored = AddressBook(try restore(folder, to: "restored"))
+        #expect(restored.entry(of: other)?.url == "https://clinic.example:9443")
+    }
+
     @Test func copyFailureAbortsAndKeepsThePreviousBackup() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")

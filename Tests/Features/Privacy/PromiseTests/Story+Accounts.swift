@@ -1,3 +1,4 @@
+import ClientKit
 import FHIR
 import Identity
 import LedgerCore
@@ -31,7 +32,7 @@ extension Story {
         let clinic = self[.clinic].id
         let digest = Acceptance.digest(
             of: try #require(Acceptance.code(in: String(shown))), at: clinic)
-        let stamp = try Stamp(intent: digest, purpose: .author, signingWith: self[.guardian].key)
+        let stamp = try self[.guardian].wallet.defaultKey.stamp(intent: digest, purpose: .author)
         let signed = Hex.encode(Wire.encode(stamp.wire))
         let reply = try await self[.guardian].post(
             "/api/v1/portal/\(ada)/invitations",

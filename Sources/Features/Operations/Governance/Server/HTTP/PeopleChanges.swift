@@ -62,11 +62,13 @@ extension PeopleHandler {
                 "active": true,
             ])
         members.add("name", [JSONObject(["text": values["name"]])])
-        let entry = JSONObject.putting("Practitioner", id: known?.row.fhirID ?? "\(person)", members)
+        let entry = JSONObject.putting(
+            "Practitioner", id: known?.row.fhirID ?? "\(person)", members)
         // Without a reader: the administrator's role reads no records, not even this one.
         let request = WriteRequest(
             caller: try caller, idempotencyKey: values.idempotencyKey, base: call.serverBase)
-        _ = try await BundleProcessor(records, request).process(JSONObject.transaction([entry]).bytes)
+        _ = try await BundleProcessor(records, request).process(
+            JSONObject.transaction([entry]).bytes)
     }
 
     private func nameField(_ initial: String) -> Field {
