@@ -220,6 +220,8 @@ final class Browser: Sendable {
             $0["level"] as? String != "INFO" && $0["level"] as? String != "DEBUG"
         }
         .map { "\($0["level"] ?? ""): \($0["message"] ?? "")" }
+        // Chromium would like RS256 passkeys to be accepted too.
+        .filter { !$0.contains("pubKeyCredParams") }
     }
 
     /// Waits until the page is drawn. Pictures are kept under `.build/screenshots`.

@@ -36,8 +36,7 @@ struct ConsoleTests {
         try await Self.signal(console, browser)
         try await Self.files(console, browser)
         try await Self.emergency(console, browser)
-        let complaints = try await browser.complaints()
-        #expect(complaints == [])
+        #expect(try await browser.complaints() == [])
         try await browser.quit()
     }
 

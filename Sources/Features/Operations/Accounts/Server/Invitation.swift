@@ -48,10 +48,10 @@ struct Invitation: PatientRecordValue {
         let member, person: Identifier
         /// Names the chart there.
         let token: Digest
-        /// The patient, as that chart has them.
-        let name, birthDate: String
-        /// Whether this member's chart has that name.
-        let hasSameName: Bool
+        let birthDate: String
+        /// The patient's name there, if it differs, until staff have decided. It is kept no longer,
+        /// because an erasure at that member does not reach it.
+        var otherName: String?
         /// The Ed25519 public key of the linked account.
         let key: [UInt8]
     }
@@ -106,6 +106,7 @@ struct Invitation: PatientRecordValue {
     mutating func activate(by signer: Identifier) {
         signers = signers.filter { $0 != signer } + [signer]
         progress = .activated
+        home?.otherName = nil
     }
 
     var filing: PatientFiling {

@@ -72,9 +72,8 @@ extension Invitations: MemberCallHandler {
             for: invitation.person, of: record, acceptance)
         invitation.home = Invitation.Home(
             member: home, person: acceptance.person, token: acceptance.token,
-            name: String(patient.name.prefix(Self.nameLengthMax)),
             birthDate: String(patient.birthDate.prefix(Self.nameLengthMax)),
-            hasSameName: likeness == .same,
+            otherName: likeness == .same ? nil : String(patient.name.prefix(Self.nameLengthMax)),
             key: key.bytes)
         invitation.answer()
         return nil

@@ -28,7 +28,7 @@ extension AccountHandler {
                 "p", [("class", "lead"), ("id", state == .activated ? "active" : "progress")],
                 invitation.sentence(atMs: clock()))
             if let origin, state.isOpen {
-                html.paragraph(origin, style: invitation.home?.hasSameName == true ? "" : "alert")
+                html.paragraph(origin, style: invitation.home?.otherName == nil ? "" : "alert")
             }
             let until = Local.minute(Int64(clamping: invitation.untilMs))
             html.facts([
@@ -73,10 +73,11 @@ extension AccountHandler {
     private func origin(of invitation: Invitation) throws -> String? {
         guard let home = invitation.home else { return nil }
         let member = try Accounts(node: node).memberName(home.member)
-        let patient = localized("\(home.name) (born \(home.birthDate))")
+        let name = home.otherName ?? localized("a patient of the same name")
+        let patient = localized("\(name) (born \(home.birthDate))")
         let sentence = localized(
             "The records will appear in the account for \(patient) at \(member).")
-        return home.hasSameName
+        return home.otherName == nil
             ? sentence : sentence + " " + localized("The name differs. Check who this is.")
     }
 
