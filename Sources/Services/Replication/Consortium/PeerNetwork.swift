@@ -137,7 +137,7 @@ package final class PeerNetwork: Sendable {
         // What an operator has given comes first: it may lead through a proxy.
         let url =
             overrides.withLock { $0[node] }
-            ?? (node == engine.keys.identity.leader ? leader?.url : nil)
+            ?? (node == engine.leader ? leader?.url : nil)
             ?? addresses.entry(of: node)?.url ?? routes.relay(to: node).map { _ in "" }
         return url.map { PeerAddress(url: $0, node: node) }
     }
@@ -180,13 +180,17 @@ package final class PeerNetwork: Sendable {
         }
     }
 
+    /// The ordering node, whose address is known even before it has announced one.
     private var leader: PeerAddress? {
-        guard let contact else { return nil }
         let hasLeader = FailureLog.attempt("reading the ordering service's settings") {
             try Consensus.etcd(engine.state.overlay) == nil
         }
-        guard hasLeader == true else { return nil }
-        return PeerAddress(url: contact.url, node: engine.keys.identity.leader)
+        guard parent == nil, hasLeader == true else { return nil }
+        // Whoever joins after a replacement has the inviter as its contact, and not the founder.
+        if let replacement = engine.replacement, let node = Identifier(replacement.node) {
+            return PeerAddress(url: addresses.entry(of: node)?.url ?? replacement.url, node: node)
+        }
+        return contact.map { PeerAddress(url: $0.url, node: engine.keys.identity.leader) }
     }
 
     /// Whether the ledger lists a node, not retired, of a member that takes part.

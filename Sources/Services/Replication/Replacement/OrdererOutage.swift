@@ -25,8 +25,10 @@ package final class OrdererOutage: Sendable {
     private static let pause = Duration.seconds(3)
     /// A node that has heard no majority for so long may be left with a replaced orderer.
     private static let lonelyMs: UInt64 = 20_000
-    /// The longest that silent peers delay the founder's start.
-    private static let startTimeout = Duration.seconds(3)
+    /// The longest that silent peers delay the orderer's start. Nodes without an address can be
+    /// asked only once they have connected, which they try every three seconds.
+    private static let startTimeout = Duration.seconds(5)
+    private static let startPause = Duration.milliseconds(200)
     private static let timeout = Duration.seconds(10)
     /// Of two members, neither can replace the other's node.
     private static let membersMin = 3
@@ -59,8 +61,18 @@ package final class OrdererOutage: Sendable {
 
     /// Before an ordering node makes its first block, it asks whether it has been replaced.
     package func prepare() async {
-        if engine.isLeader, !finality.isSignedByAll { await exchange(within: Self.startTimeout) }
-        hasStarted.store(true, ordering: .releasing)
+        defer { hasStarted.store(true, ordering: .releasing) }
+        guard engine.isLeader, !finality.isSignedByAll, source.peers.dialer != nil else { return }
+        let members = Set(electorate().map(\.member))
+        var heard: Set = [engine.keys.identity.member]
+        let end = ContinuousClock.now + Self.startTimeout
+        // Any majority that has decided includes one of half of the members.
+        while 2 * heard.count < members.count, engine.isLeader, engine.halted == nil, .now < end {
+            let answered = await exchange(within: end - .now)
+            heard.formUnion(electorate().filter { answered.contains($0.id) }.map(\.member))
+            guard 2 * heard.count < members.count else { return }
+            guard (try? await Task.sleep(for: Self.startPause)) != nil else { return }
+        }
     }
 
     /// Works until it is cancelled.
@@ -99,7 +111,7 @@ package final class OrdererOutage: Sendable {
     }
 
     /// Exchanges reports with all other nodes.
-    package func exchange() async { await exchange(within: Self.timeout) }
+    package func exchange() async { _ = await exchange(within: Self.timeout) }
 
     /// Exchanges reports with a member's node at an address that an administrator names. Where
     /// only the vanished node listened, nobody knows the successor's.
@@ -116,22 +128,32 @@ package final class OrdererOutage: Sendable {
         }
     }
 
-    private func exchange(within limit: Duration) async {
-        guard let dialer = source.peers.dialer else { return }
-        let nodes = FailureLog.attempt("listing nodes") { () -> [Identifier] in
+    /// The nodes in service; none if the network cannot replace its orderer.
+    private func electorate() -> [PeerDirectory.Node] {
+        FailureLog.attempt("listing nodes") { () -> [PeerDirectory.Node] in
             let directory = source.reader.directory
             guard try Validators.areActive(engine.state.overlay),
                 try directory.members().count >= Self.membersMin
             else { return [] }
-            return try directory.nodes().map(\.id).filter(source.peers.isInService)
-        }
-        let others = (nodes ?? []).filter { $0 != engine.node }.compactMap(source.peers.address)
+            return try directory.nodes().filter { source.peers.isInService($0.id) }
+        } ?? []
+    }
+
+    /// - Returns: the nodes that answered.
+    private func exchange(within limit: Duration) async -> Set<Identifier> {
+        guard let dialer = source.peers.dialer else { return [] }
+        let others = electorate().map(\.id).filter { $0 != engine.node }
+            .compactMap(source.peers.address)
         let contact = isOngoing ? source.peers.contact : nil
-        await withDiscardingTaskGroup { group in
+        return await withTaskGroup(of: Identifier?.self) { group in
             for address in others + [contact].compactMap({ $0 }) {
                 // A node that does not answer is asked again in the next round.
-                group.addTask { try? await self.exchange(with: address, dialer, within: limit) }
+                group.addTask {
+                    let done: Void? = try? await self.exchange(with: address, dialer, within: limit)
+                    return done.flatMap { address.node }
+                }
             }
+            return await Set(group.reduce(into: []) { $0.append($1) }.compactMap(\.self))
         }
     }
 
@@ -163,6 +185,13 @@ package final class OrdererOutage: Sendable {
         // This node may lack blocks with the keys that signed it.
         try? await take(theirs)
         return Wire.encode(try report(to: node, at: theirs.height))
+    }
+
+    /// All that a removed member is told. If its node ordered, it would otherwise go on with that.
+    package func answerFormerMember() throws -> [UInt8] {
+        var told = WireOutageReport()
+        told.decision = try report(to: nil, at: nil).decision
+        return Wire.encode(told)
     }
 
     private static func report(_ bytes: [UInt8]) throws -> WireOutageReport {

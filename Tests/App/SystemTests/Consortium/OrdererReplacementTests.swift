@@ -46,6 +46,8 @@ struct OrdererReplacementTests {
 
         try await clinic.stop()
         try await clinic.start()
+        // It may know no address, as when the successor began to listen only to take over.
+        try FileManager.default.removeItem(atPath: founder.settings.data + "/peer/addresses")
         try await founder.start()
         try await founder.createPatientEventually("returned")
         try await network.agree()
@@ -60,8 +62,24 @@ struct OrdererReplacementTests {
         try await network.admit(hospice, by: survivors.reversed())
         try await hospice.createPatientEventually("joined")
         try await network.agree(survivors + [hospice])
+        try await Network.eventually("the newcomer reaches everybody") {
+            let status = try await hospice.output(["network", "status"])
+            return (!status.contains("Unreachable"), status)
+        }
         try await hospice.stop()
         try await network.stopAndVerify()
+    }
+
+    @Test func aFounderThatWasReplacedAndRemovedOrdersNothingMore() async throws {
+        let network = try await EtcdNetwork(etcdCount: 1, onEtcd: false)
+        let founder = network.members[0]
+        let survivors = Array(network.members.dropFirst())
+        try await founder.kill()
+        try await replace(by: survivors)
+        try await network.decide(["network", "strike", founder.name, "--yes"], by: survivors)
+        try await founder.start()
+        try await founder.reports("has left the network")
+        #expect(try await founder.createPatient("refused").status == 410)
     }
 
     @Test func etcdTakesOverAndAFounderWithOtherBlocksHalts() async throws {

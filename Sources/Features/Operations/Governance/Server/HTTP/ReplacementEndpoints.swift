@@ -29,9 +29,13 @@ extension GovernanceFeature: PeerEndpointProvider {
         else { return nil }
         // Few reports carry blocks, and the member's budget also serves its shares.
         let announced = call.request.headers[.contentLength].flatMap { Int($0) } ?? .max
-        return try await responder.exchange(
-            call, limitBytes: min(announced, OrdererOutage.reportBytesMax)
-        ) { try await outage.answer($0, from: $1.id) }
+        do {
+            return try await responder.exchange(
+                call, limitBytes: min(announced, OrdererOutage.reportBytesMax)
+            ) { try await outage.answer($0, from: $1.id) }
+        } catch let refusal as PeerRefusal where refusal.code == .struck {
+            return Response.bytes(try outage.answerFormerMember(), mediaType: Response.protobuf)
+        }
     }
 }
 
