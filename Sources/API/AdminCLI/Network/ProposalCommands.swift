@@ -64,10 +64,11 @@ struct NetworkApproveCommand: AsyncParsableCommand {
         try await answer.server.withClient { client, wallet in
             let proposal = try await client.proposal(id, channel: answer.channel.channel)
             if let intent = proposal.intent {
-                Output.error(
-                    TerminalText.escaped(
-                        "approving: \(ActWords.text(intent, contracts: Installation.contracts))")
-                        + "\n")
+                var words = ActWords.text(intent, contracts: Installation.contracts)
+                for member in try await client.contracts(channel: answer.channel.channel).roll {
+                    words.replace("\(member.id)", with: "\(member.id) (\(member.name))")
+                }
+                Output.error(TerminalText.escaped("approving: \(words)") + "\n")
                 try await check.run(intent, client)
                 try await NodeReleases.warn(of: intent, client)
                 try await RemovalEffects.show(of: intent, client)

@@ -35,6 +35,8 @@ package enum ClientError: Error, Sendable {
     package var message: String {
         switch self {
         case .unreachable(let server, let cause): "no response from \(server): \(cause)"
+        case .server(let status, let answer) where answer.code == "not-confirmed":
+            "\(answer.message) (\(status))"
         case .server(let status, let answer): "the server failed (\(status)): \(answer.message)"
         case .refused(let status, let answer), .notFound(let status, let answer):
             "\(answer.message) (\(status))"

@@ -6,7 +6,7 @@ import SwiftProtobuf
 struct Verification: Codable, Sendable {
     /// A `PackVerdict`.
     let result: String
-    let message: String
+    var message: String
     /// `ScannerFault`s.
     let faults: [String]?
     /// As read; after a scanner fault, as it most likely is on the pack.
@@ -79,6 +79,10 @@ extension SupplyChain {
         guard pack.away.isEmpty else { return answer }
         answer.holder = try name(of: Identifier(pack.holder))
         answer.shippedTo = try Identifier(pack.recipient).map(name)
+        let receipt = Decision(at: .time(pack.receivedMs), isOwn: false)
+        if !pack.formerHolders.isEmpty, try !ledgers.main.isSettled(receipt) {
+            answer.message += "; its last transfer is not confirmed by enough members yet"
+        }
         guard Identifier(pack.holder) == member else { return answer }
         answer.isInStock = pack.status == .active && pack.shipment.isEmpty
         if pack.status == .dispensed, records.clock() <= pack.statusMs + Packs.undoMs {
