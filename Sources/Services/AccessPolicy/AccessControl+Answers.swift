@@ -1,3 +1,5 @@
+import Contracts
+import Identity
 import LedgerCore
 import RecordStore
 
@@ -13,6 +15,26 @@ extension AccessControl {
         filed.share = nil
         filed.subject = subject
         return filed
+    }
+
+    /// This member's own answer, as a record of the patient who has connected the ordering member
+    /// to her account here; `nil` for any other record or reader. It is filed under that member's
+    /// Patient, and no connection brings it back. Safe in a scope.
+    func inAccount(_ data: AccessedData, of request: AccessRequest) throws -> AccessedData? {
+        guard data.share == nil, let subject = data.subject, !request.own.isEmpty,
+            !request.own.contains(subject)
+        else { return nil }
+        for (id, share) in shares.bases(about: subject)
+        where !share.isOver(atMs: clock()) && !shares.isWithheld(id) {
+            guard let terms = try records.vault.keystore.shareTerms(share.terms),
+                Identifier(terms.provision.person) == request.caller.person,
+                let own = request.own.first(where: terms.connects)
+            else { continue }
+            var filed = data
+            filed.subject = own
+            return filed
+        }
+        return nil
     }
 
     /// An answer that names the performer's own Patient is about the patient of its order.

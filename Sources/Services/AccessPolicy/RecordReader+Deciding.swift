@@ -140,7 +140,9 @@ extension RecordReader {
         let decision = try access.decide(
             data, operation, for: request, caller, at: house, since: moment, granted: granted,
             steps: steps)
-        if !decision.isPermitted, operation == .read, let filed = try access.inChart(data) {
+        if !decision.isPermitted, operation == .read,
+            let filed = try access.inChart(data) ?? access.inAccount(data, of: request)
+        {
             return try decide(filed, operation, needsRelationship: needsRelationship)
         }
         return try linkedRefusal(of: data, operation, despite: decision) ?? decision

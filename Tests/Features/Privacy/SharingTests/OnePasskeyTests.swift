@@ -57,6 +57,38 @@ import Testing
         }
     }
 
+    @Test func sheSeesWhatHerHomeReportsToTheClinicAndIsToldWhenThatLeaves() async throws {
+        try await TestNetwork.with(["Hospital", "Clinic"]) { network in
+            let hospital = network[0]
+            let clinic = network[1]
+            let details = Self.born("1980-02-03", "Ada")
+            let ada = try await patient("ada", details, network)
+            let ben = try await hospital.enrolPatient("ben", details)
+            let copy = try await clinic.put("Patient", "c", details)
+            let staff = clinic.administrator
+            try await prescribe(by: staff)
+            try await ada.connect(
+                by: FrontDeskInvitation(by: staff, "/patients/c/accounts/patient"),
+                confirmedBy: staff)
+            try await ada.person.wait("/prescriptions", for: "Amoxicillin")
+            try await clinic.share(patient: "c", with: hospital)
+            try await hospital.administrator.wait("/fhir/Patient/\(copy)", for: "Quill")
+            try await hospital.put(
+                "Observation", "k",
+                #","status":"final","code":{"text":"Potassium"},"valueString":"high","#
+                    + #""subject":{"reference":"Patient/\#(copy)"}"#)
+            try await ada.person.wait("/fhir/Observation?patient=ada", for: "Potassium")
+            #expect(try await ben.get("/fhir/Observation/k").status == 404)
+
+            try await staff.stamp("members", Act.strike(clinic.id), version: 3)
+            try await ada.person.wait("/inbox", for: "/departures")
+            #expect(try await !ben.page("/inbox").contains("/departures"))
+            let codes = try await ada.person.page("/prescriptions")
+            #expect(codes.contains("Clinic has left") && !codes.contains("did not answer"))
+            #expect(try await !ada.person.page(ada.sharing).contains("Disconnect"))
+        }
+    }
+
     private func prescribe(by doctor: TestPerson) async throws {
         let reply = try await doctor.put(
             "/fhir/MedicationRequest/m",
