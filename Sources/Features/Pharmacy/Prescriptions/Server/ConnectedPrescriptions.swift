@@ -111,15 +111,26 @@ extension PrescriptionHandler {
                         $0.view.item(path: "/prescriptions/\($0.stored.row.fhirID)", patient: ward)
                     }
                 } catch is NodeError {
-                    let name = try accounts.memberName(member)
-                    gaps.append(
-                        try accounts.connections(of: account).contains { $0.member == member }
-                            ? localized("\(name) did not answer, so its codes are missing here.")
-                            : localized("For the codes from \(name), connect it under Sharing."))
+                    gaps.append(try gap(at: member, account))
                 }
             }
         }
         return (items, gaps)
+    }
+
+    /// Why a member's codes are missing.
+    private func gap(at member: Identifier, _ account: Account) throws -> String {
+        let name = try accounts.memberName(member)
+        guard try records.state.departedName(of: member) == nil else {
+            return localized(
+                """
+                \(name) has left the network, so its prescriptions are cancelled. If you still \
+                need a medicine, ask another doctor for a new one.
+                """)
+        }
+        return try accounts.connections(of: account).contains { $0.member == member }
+            ? localized("\(name) did not answer, so its codes are missing here.")
+            : localized("For the codes from \(name), connect it under Sharing.")
     }
 
     /// The newest copies of an account's prescriptions that have a quantity.
@@ -146,6 +157,7 @@ extension PrescriptionHandler {
         else { return nil }
         let stored = try await reader.read(type: "MedicationRequest", id: id)
         guard let member = stored.sidecar.origin?.custodian else { return nil }
+        try records.state.requireTakingPart(member, hint: "ask another doctor for a new one")
         return try await views(of: [stored], at: member, account, withTokens: true).first
     }
 

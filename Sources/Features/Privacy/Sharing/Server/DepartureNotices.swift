@@ -24,7 +24,11 @@ struct DepartureNotices: RecordNoticeSource, DepartureSource {
         let request = reader.request
         let isStaff = request.caller.roles.contains { $0 != .patient && $0 != .guardian }
         // A member's name can tell of an illness that a guardian may not know of.
-        let subjects = request.own.filter { request.unseen[$0] == nil }
+        let own = request.own.filter { request.unseen[$0] == nil }
+        let linked = try own.flatMap {
+            try access.records.index.records(ofSubject: $0, type: "Patient")
+        }.flatMap { try reader.combined($0.record).patients.compactMap(\.data.subject) }
+        let subjects = own.union(linked)
         let sources = access.services.all((any DepartureSource).self)
         return try access.state.members().compactMap { member -> Departure? in
             guard let entry = try access.state.member(member), entry.isStruck,

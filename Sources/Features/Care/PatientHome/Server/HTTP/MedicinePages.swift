@@ -15,8 +15,9 @@ extension HomeHandler {
         let writes = try await mayWrite(for: account.subject)
         let medicines = list.current.sorted { $0.title.lowercased() < $1.title.lowercased() }
         let keepers = try medicines.map { entry in
-            try entry.stored.sidecar.origin.map {
-                try Accounts(node: node).memberName($0.custodian)
+            try entry.stored.sidecar.origin.flatMap { origin -> String? in
+                guard try records.state.departedName(of: origin.custodian) == nil else { return nil }
+                return try Accounts(node: node).memberName(origin.custodian)
             }
         }
         return await page(localized("Medicines"), of: account, gaps: alerts) { html in

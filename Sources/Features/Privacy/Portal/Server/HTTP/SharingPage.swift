@@ -12,6 +12,8 @@ private struct Holding {
     let signing: [HTML.Attribute]
     let rules: [PortalCall.Rule]?
     let problem: String?
+    /// Nobody can sign at a member that has left the network.
+    var hasLeft = false
 }
 
 /// GET /patients/{id}/sharing: a patient's consents and objections at all members.
@@ -124,7 +126,8 @@ extension PortalHandler {
             + remote.map { connection, rules, problem in
                 Holding(
                     member: connection.member, name: connection.memberName, connection: connection,
-                    signing: try signing(account, connection), rules: rules, problem: problem)
+                    signing: try signing(account, connection), rules: rules, problem: problem,
+                    hasLeft: try records.state.departedName(of: connection.member) != nil)
             }
     }
 
@@ -147,6 +150,10 @@ extension Holding {
             html.element("h2", localized("Records at \(name)"))
             writeRules(&html, audiences)
             guard let connection else { return }
+            guard !hasLeft else {
+                return html.element(
+                    "p", localized("To have its records removed from this account, ask the staff."))
+            }
             html.confirmation(
                 localized("Disconnect \(name)"),
                 localized(
