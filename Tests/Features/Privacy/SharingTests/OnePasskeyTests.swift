@@ -281,6 +281,7 @@ import Testing
                 try await hospital.put(
                     "RelatedPerson", name,
                     mother.person.identifier
+                        + #","name":[{"given":["Ada","M"],"family":"Quill"}]"#
                         + #","patient":\#(patient),"period":{"end":"2099-01-01"},"#
                         + #""relationship":[{"coding":[{"code":"MTH","system":"#
                         + #""http://terminology.hl7.org/CodeSystem/v3-RoleCode"}]}]"#)
@@ -298,6 +299,10 @@ import Testing
                 ["name": "Ada Quill", "relationship": "PRN", "until": "2098-01-01"])
             #expect(try await mother.accept(invitation).shows("for another patient"))
             mother.patient = "Uma"
+            let fathers = try await FrontDeskInvitation(
+                by: staff, "/patients/Uma/accounts/guardian",
+                ["name": "Tom Quill", "relationship": "PRN", "until": "2098-01-01"])
+            #expect(try await mother.accept(fathers).shows("for another guardian"))
             try await mother.connect(by: invitation, confirmedBy: staff)
             let record = try await mother.person.wait("/patients/Uma/download", for: "Croup of Uma")
             #expect(!record.shows("Croup of Ida") && !record.shows("Anxiety"))

@@ -11,6 +11,12 @@ extension Invitations: MemberCallHandler {
     /// An invitation's `homeKey`, from which nobody can make an `Acceptance`.
     static func key(_ invitation: Digest) -> String { "\(Digest.sha256(invitation.bytes))" }
 
+    /// Whether one name has all the words of the other.
+    static func areAlike(_ one: String, _ other: String) -> Bool {
+        let words = [one, other].map { Set(IndexText.fold($0).split { !$0.isLetter }) }
+        return words[0].isSubset(of: words[1]) || words[1].isSubset(of: words[0])
+    }
+
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         guard call.name == Acceptance.name else { return nil }
         let acceptance: Acceptance = try call.question()
@@ -67,6 +73,14 @@ extension Invitations: MemberCallHandler {
                 hint: translatable(
                     "enter it on their Sharing page, or have staff check the name and birth date"
                 ))
+        }
+        if let invited = invitation.guardian?.name, let accepting = patient.guardian,
+            !Self.areAlike(invited, accepting)
+        {
+            invitation.noteWrongDate()
+            return NodeError(
+                .unprocessable, translatable("this invitation is for another guardian"),
+                hint: translatable("have staff check your name at both providers"))
         }
         let key = try await access.services[LinkedAccounts.self].makeKey(
             for: invitation.person, of: record, acceptance)

@@ -16,6 +16,8 @@ package struct Acceptance: Codable, Sendable {
         package let name, birthDate: String
         package let isWard: Bool
         package let details: PatientName
+        /// The name of the guardian who accepts for a ward, if the home member has one.
+        package let guardian: String?
     }
 
     /// See `digest(of:at:)`.
@@ -94,9 +96,13 @@ extension PortalHandler {
             member, Acceptance.name, acceptance)
         guard known.code == nil else { return known }
         let json = try await records.open(account.row, isDecided: true, room: nil).parsed()
+        let guardian =
+            account.isWard
+            ? try await records.introduction("RelatedPerson", of: account.person)?.parsed() : nil
         acceptance.patient = Acceptance.Patient(
             name: json["name"]?.humanName ?? "", birthDate: json["birthDate"]?.string ?? "",
-            isWard: account.isWard, details: PatientName(json))
+            isWard: account.isWard, details: PatientName(json),
+            guardian: guardian?["name"]?.humanName)
         try await node.access.logHandOver(
             of: account.row.record, about: account.subject, to: member, for: .patrqt)
         return try await node.memberCalls.ask(member, Acceptance.name, acceptance)
