@@ -88,6 +88,17 @@ import Testing
         }
     }
 
+    @Test func aPatientIsToldWhenHerOwnMemberBreaksTheGlass() async throws {
+        try await TestNetwork.with(["Hospital"]) { net in
+            let ada = try await net[0].enrolPatient("ada")
+            try await net[0].enrol(.privacyOfficer).setPolicy(treatingOnly: true)
+            let doctor = try await net[0].enrol(.practitioner)
+            _ = try await open(["identifier": "Patient/ada"], as: doctor)
+            _ = try await doctor.page("/fhir/Patient/ada")
+            try await ada.wait("/inbox", for: "emergency")
+        }
+    }
+
     @Test(arguments: [0, 1]) func nobodyIsPickedFromSeveral(holder: Int) async throws {
         try await withProviders { net in
             let ada = try await net[holder].put("Patient", "ada", person("Ada", "4711"))

@@ -124,6 +124,13 @@ extension AccessControl {
         guard try withheld(receipt, hiding: classes) == nil,
             try !isOfPrivateRecords(receipt) || isPatient(person, Identifier(receipt.subject))
         else { return nil }
+        // Break-glass access by this member's own staff hands nothing over.
+        if receipt.rule == AccessStep.emergency.rawValue, !receipt.hasTold,
+            receipt.kind != AccessNote.Kind.refusal.rawValue
+        {
+            return Notice(
+                kind: .emergency, atMs: try seenMs(receipt), about: Hex.encode(receipt.basis))
+        }
         let kind: Notice.Kind =
             switch AccessNote.Kind(rawValue: receipt.kind) {
             case .refusal: .refused
