@@ -80,6 +80,11 @@ import Testing
             let page = "/pharmacy/dispenses/\(fill)"
             #expect(try await pharmacist.get(page).status == 503)
             #expect(try net[1].node.engine.state.shares(of: net[1].id).isEmpty)
+            let code = try #require(shipment.firstMatch(of: /\["(.+?)"\]/)).1
+            let scan = #"{"code":"\#(code)"}"#
+            _ = try await pharmacist.post("/api/v1/packs/receive", json: #"{"codes":["\#(code)"]}"#)
+            let verdict = try await pharmacist.post("/api/v1/packs/verify", json: scan)
+            #expect(verdict.shows("transfer is not confirmed"), "\(verdict.text)")
 
             try await net.start(net[2])
             let repeated = try await pharmacist.dispense(token, "30", key: "k")

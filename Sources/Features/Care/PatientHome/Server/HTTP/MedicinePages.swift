@@ -16,7 +16,9 @@ extension HomeHandler {
         let medicines = list.current.sorted { $0.title.lowercased() < $1.title.lowercased() }
         let keepers = try medicines.map { entry in
             try entry.stored.sidecar.origin.flatMap { origin -> String? in
-                guard try records.state.departedName(of: origin.custodian) == nil else { return nil }
+                guard try records.state.departedName(of: origin.custodian) == nil else {
+                    return nil
+                }
                 return try Accounts(node: node).memberName(origin.custodian)
             }
         }
