@@ -8,13 +8,14 @@ of "Many members" in docs/operations/consortium.md.
 import argparse
 import http.client
 import json
+import os
 import socket
 import statistics
 import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -62,11 +63,11 @@ def admit(nodes: list[Cairn]) -> None:
 
 
 @contextmanager
-def joined(nodes: list[Cairn]) -> Iterator[Cairn]:
+def joined(nodes: list[Cairn], folder: Path) -> Iterator[Cairn]:
     """Runs a further member, which the founder invites and a majority admits."""
     founder, number = nodes[0], len(nodes)
     link = command(founder, "network", "invite", "--kind", "practice")["link"]
-    with cairn(founder.program, founder.data.parent / str(number), "--member", f"Member {number}",
+    with cairn(founder.program, folder / str(number), "--member", f"Member {number}",
                "--join", link, *peer_options(number), meanwhile=lambda: admit(nodes)) as node:
         yield node
 
@@ -87,12 +88,21 @@ def median_ms(node: Cairn, query: str) -> float:
     return statistics.median(times) * 1000
 
 
+def yield_cores(node: Cairn) -> None:
+    """Lets a node run only on idle cores, as it would have its own machine in a real network."""
+    for thread in Path(f"/proc/{node.pid}/task").iterdir():
+        with suppress(ProcessLookupError):
+            os.sched_setscheduler(int(thread.name), os.SCHED_IDLE, os.sched_param(0))
+
+
 def measure(nodes: list[Cairn]) -> Figures:
     """Writes at the newest member, and checks that it reaches all others."""
     time.sleep(SETTLE_SECONDS)
     before = [node.cpu_seconds() for node in nodes]
     time.sleep(IDLE_SECONDS)
     idle = [(node.cpu_seconds() - cpu) / IDLE_SECONDS * 100 for node, cpu in zip(nodes, before)]
+    for node in nodes[1:-1]:
+        yield_cores(node)
     figures = Figures(statistics.mean(idle[1:]), idle[0], median_ms(nodes[-1], ""),
                       median_ms(nodes[-1], "?wait=final"))
     report = command(nodes[-1], "network", "status")["nodes"]
@@ -104,7 +114,7 @@ def measure(nodes: list[Cairn]) -> Figures:
 
 def outbox_share(founder: Cairn) -> float:
     """A follower's create rate as a share of that with --no-offline-writes, in alternating runs."""
-    with joined([founder]) as follower:
+    with joined([founder], founder.data.parent) as follower:
         data = follower.data
     shares: list[float] = []
     for _ in range(RATE_PAIRS):
@@ -122,7 +132,8 @@ def main() -> None:
     parser.add_argument("program", help="the cairn program")
     parser.add_argument("--sizes", type=int, nargs="*", default=[5, 25], help="rising, from 2")
     arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+    with (tempfile.TemporaryDirectory() as folder,
+          tempfile.TemporaryDirectory(dir="/dev/shm") as memory, ExitStack() as stack):
         def found(name: str) -> Cairn:
             (Path(folder) / name).mkdir()
             return stack.enter_context(cairn(arguments.program, Path(folder) / name / "0",
@@ -135,7 +146,9 @@ def main() -> None:
         print("| --- | --- | --- | --- | --- |")
         for size in arguments.sizes:
             while len(nodes) < size:
-                nodes.append(stack.enter_context(joined(nodes)))
+                # Only the member that writes shares the founder's disk.
+                place = nodes[0].data.parent if len(nodes) == size - 1 else Path(memory)
+                nodes.append(stack.enter_context(joined(nodes, place)))
             figures = measure(nodes)
             print(f"| {size} | {figures.follower_cpu:.2f}% | {figures.founder_cpu:.2f}% "
                   f"| {figures.write_ms:.1f} ms | {figures.final_ms:.1f} ms |", flush=True)
