@@ -1,7 +1,9 @@
+import AccessAudit
 import Contracts
 import Identity
 import LedgerCore
 import RecordStore
+import Vault
 
 /// What another member returns for an order belongs to the chart in which it was ordered.
 extension AccessControl {
@@ -17,26 +19,6 @@ extension AccessControl {
         return filed
     }
 
-    /// This member's own answer, as a record of the patient who has connected the ordering member
-    /// to her account here; `nil` for any other record or reader. It is filed under that member's
-    /// Patient, and no connection brings it back. Safe in a scope.
-    func inAccount(_ data: AccessedData, of request: AccessRequest) throws -> AccessedData? {
-        guard data.share == nil, let subject = data.subject, !request.own.isEmpty,
-            !request.own.contains(subject)
-        else { return nil }
-        for (id, share) in shares.bases(about: subject)
-        where !share.isOver(atMs: clock()) && !shares.isWithheld(id) {
-            guard let terms = try records.vault.keystore.shareTerms(share.terms),
-                Identifier(terms.provision.person) == request.caller.person,
-                let own = request.own.first(where: terms.connects)
-            else { continue }
-            var filed = data
-            filed.subject = own
-            return filed
-        }
-        return nil
-    }
-
     /// An answer that names the performer's own Patient is about the patient of its order.
     private func chart(of copy: AccessedData) throws -> Identifier? {
         guard let subject = copy.subject else { return nil }
@@ -49,5 +31,32 @@ extension AccessControl {
         }
         return try ([copy.record] + reports.map(\.record)).flatMap { try index.orders(of: $0) }
             .first { $0.data.share == nil }?.data.subject
+    }
+}
+
+extension RecordReader {
+    /// This member's own answer, as a record of the patient who has connected the ordering member
+    /// to her account here; `nil` for any other record or reader. It is filed under that member's
+    /// Patient, and no connection brings it back. Safe in a scope.
+    func inAccount(_ data: AccessedData) throws -> AccessedData? {
+        guard data.share == nil, let subject = data.subject, !request.own.isEmpty,
+            !request.own.contains(subject), try isConnected(to: subject)
+        else { return nil }
+        let linked = try records.index.records(ofSubject: subject, type: "Patient")
+            .flatMap { try links(of: $0.record) }.compactMap(\.subject)
+        guard let own = linked.first(where: request.own.contains) else { return nil }
+        var filed = data
+        filed.subject = own
+        return filed
+    }
+
+    /// Whether another member shares this patient's records with the caller by name.
+    private func isConnected(to subject: Identifier) throws -> Bool {
+        try access.shares.bases(about: subject).contains { id, share in
+            guard !share.isOver(atMs: access.clock()), !access.shares.isWithheld(id),
+                let terms = try records.vault.keystore.shareTerms(share.terms)
+            else { return false }
+            return Identifier(terms.provision.person) == caller.person
+        }
     }
 }

@@ -141,7 +141,7 @@ extension RecordReader {
             data, operation, for: request, caller, at: house, since: moment, granted: granted,
             steps: steps)
         if !decision.isPermitted, operation == .read,
-            let filed = try access.inChart(data) ?? access.inAccount(data, of: request)
+            let filed = try access.inChart(data) ?? inAccount(data)
         {
             return try decide(filed, operation, needsRelationship: needsRelationship)
         }
