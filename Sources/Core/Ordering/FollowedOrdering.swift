@@ -266,7 +266,8 @@ package final class FollowedOrdering: OrderingService {
     /// Takes over from another service, before any batch was delivered here.
     func begin(at height: UInt64) {
         state.withLock {
-            $0.nextHeight = height
+            // A founder that starts as a follower may have received batches already.
+            $0.nextHeight = max($0.nextHeight, height)
             $0.isConnected = true
         }
     }

@@ -47,7 +47,8 @@ package final class OrdererOutage: Sendable {
 
     /// Whether another node orders, and this one does not reach it.
     package var isOngoing: Bool {
-        !engine.isLeader && !finality.isSignedByAll && !source.queue.isReachable
+        !engine.isLeader && engine.ordering.decidesElsewhere && !finality.isSignedByAll
+            && !source.queue.isReachable
     }
 
     /// The proposals that continue from this node's newest block.
