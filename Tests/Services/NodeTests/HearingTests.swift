@@ -64,7 +64,7 @@ struct HearingTests {
             try await clinic.served("Patient", "\(patient)")
         }
         #expect(refused?.code == .unavailable)
-        #expect(refused?.message.contains("majority of the members") == true)
+        #expect(refused?.message.contains("majority of the validators") == true)
         // What is one's own is read and found, and it is said that something is missing.
         #expect(try await clinic.served("Patient", "\(own)") != nil)
         let page = try await Self.search(clinic)

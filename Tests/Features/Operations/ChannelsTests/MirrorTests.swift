@@ -75,7 +75,7 @@ struct MirrorTests {
                             "members", need.command, version: KeyRenewal.Need.version)
                         given.insert(need)
                     } catch let refused as SharingParty.Refused
-                        where refused.reason.contains("is not reachable")
+                        where refused.reason.hasPrefix("unavailable")
                     {
                         // The hurried clock makes a follower's link look silent, so it reconnects.
                         return false
