@@ -157,6 +157,8 @@ struct NetworkEscrowTests {
         #expect(try await client.count("Patient?name=okafor") == 1)
         #expect(try await client.count("Patient?name=erased") == 0)
         try await writeOnceCaughtUp(client)
+        // Offline writes after the backup would have left no trace.
+        #expect(try await client.submitEmptyForm("/lost-records/end").status < 400)
         #expect(try await restored.stop().exit == 0)
         let verified = try await CairnBinary.run(["verify", "--data", data])
         #expect(verified.exit == 0, "\(verified)")

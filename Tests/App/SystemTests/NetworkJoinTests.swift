@@ -112,9 +112,9 @@ struct NetworkJoinTests {
                 )
             }
         }
-        let refused = try await clinic.client().send(
+        let written = try await clinic.client().send(
             "POST", "/fhir/Patient", Data(#"{"resourceType":"Patient"}"#.utf8))
-        #expect(refused.status == 503, "\(refused)")
+        #expect(written.headers["cairn-ledger"] == "pending", "\(written)")
         // With its own key it is let in again.
         _ = try await clinic.stop()
         try own.write(toFile: keys, atomically: false, encoding: .utf8)

@@ -80,7 +80,9 @@ struct NetworkTests {
     @Test(.soak) func killingTheOrderingNodeLosesAndDuplicatesNoWrite() async throws {
         var random = SeededGenerator(announcing: "leader killed")
         let note = Comment(rawValue: "CAIRN_SEED=\(random.seed)")
-        let network = try await Network.pair()
+        // With the outbox nobody is turned away; OfflineFaultTests covers that.
+        let withoutOutbox = ["--no-offline-writes"]
+        let network = try await Network.pair(shared: withoutOutbox)
         var clinic = try await network.second().client()
         let seed = random.next()
         let writers = (0..<4).map { Writer("beside-\($0)", seed: seed) }
@@ -109,7 +111,7 @@ struct NetworkTests {
             if both { try await network.second().kill() }
             try await network.startHospital()
             if both {
-                try await network.startClinic()
+                try await network.startClinic(arguments: withoutOutbox)
                 clinic = try await network.second().client()
             }
             for writer in writers { try await writer.untilAnswered(clinic) }

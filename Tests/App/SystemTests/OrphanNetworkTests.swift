@@ -9,6 +9,8 @@ struct OrphanNetworkTests {
     private static let patient = Data(#"{"resourceType":"Patient"}"#.utf8)
     /// Their ids and commitments alone take 3,000 bytes, also if the submission is compressed.
     private static let patients = 64
+    /// The outbox would keep the interrupted write, whose content is then no orphan.
+    private static let withoutOutbox = ["--no-offline-writes"]
 
     /// A write at the second member whose submission is on its way when the node is killed.
     private func killedOnTheWay(
@@ -53,13 +55,13 @@ struct OrphanNetworkTests {
     }
 
     @Test(.soak) func orderedLateWithinItsWindowItIsAcceptedAndReadable() async throws {
-        let network = try await Network.pair(relayed: true)
+        let network = try await Network.pair(relayed: true, shared: Self.withoutOutbox)
         let relay = try #require(network.relay)
         let before = try SealedFiles(network.clinicData).names
         let intent = try await killedOnTheWay(network, relay, windowMs: 300_000)
         let sealed = try SealedFiles(network.clinicData).names
         #expect(sealed.count >= before.count + 6)
-        try await network.startClinic()
+        try await network.startClinic(arguments: Self.withoutOutbox)
         for _ in 0..<2 { try await block(network) }
         #expect(try SealedFiles(network.clinicData).names == sealed)
         let clinic = try await network.second().client()
@@ -74,11 +76,11 @@ struct OrphanNetworkTests {
     }
 
     @Test(.soak) func orderedAfterItsWindowItIsRefusedAndItsContentGone() async throws {
-        let network = try await Network.pair(relayed: true)
+        let network = try await Network.pair(relayed: true, shared: Self.withoutOutbox)
         let relay = try #require(network.relay)
         let before = try SealedFiles(network.clinicData).names
         let intent = try await killedOnTheWay(network, relay, windowMs: 4_000)
-        try await network.startClinic()
+        try await network.startClinic(arguments: Self.withoutOutbox)
         while !intent.hasEnded { try await Task.sleep(for: .milliseconds(20)) }
         try await block(network)
         // Attempts that were not held were accepted: theirs stays.

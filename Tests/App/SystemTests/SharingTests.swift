@@ -119,7 +119,7 @@ struct SharingTests {
         #expect(!found.text.contains(patient), "\(found)")
         // It cannot, which is not the same as that it will not.
         let late = try await network.second().run(["share", own, "--with", "Hospital"])
-        #expect(late.exit == 4 && late.stderr.contains("is not reachable"), "\(late)")
+        #expect(late.exit == 4 && late.stderr.contains("needs the network"), "\(late)")
         try await network.startHospital()
         _ = try await Self.arrives("/fhir/Patient/\(patient)", at: clinic)
         for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
@@ -163,7 +163,7 @@ struct SharingTests {
             about(patient) + #","basedOn":[{"reference":"ServiceRequest/\#(order)"}]"#)
         _ = try await arrives("/fhir/Observation/\(result)", at: clinic)
         #expect(try await colleague.get("/fhir/ServiceRequest/\(order)").status == 200)
-        #expect(try await colleague.get("/fhir/Observation/\(result)").status == 404)
+        #expect(try await colleague.get("/fhir/Observation/\(result)").status == 200)
     }
 
     /// What became sensitive is taken back, unless a law has it go there.

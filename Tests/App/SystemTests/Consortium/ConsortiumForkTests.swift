@@ -66,7 +66,8 @@ struct ConsortiumForkTests {
 
         try await late.start()
         let alone = try await late.createPatient("alone")
-        try #require(alone.status == 503, "this write took the place of a final block: \(alone)")
+        let isPending = alone.headers["cairn-ledger"] == "pending"
+        try #require(isPending, "this write took the place of a final block: \(alone)")
         for member in others { try await member.start() }
         for member in network.members { try await member.createPatientEventually("resumed") }
         #expect(network.members.contains { $0.log.contains(Self.detection) }, "\(network.logs)")
