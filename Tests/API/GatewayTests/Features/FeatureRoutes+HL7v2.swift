@@ -4,8 +4,6 @@ extension FeatureRoutes {
             ("GET /api/v1/hl7v2/results/{id}", "p"), ("GET /api/v1/hl7v2/interfaces", "au"),
             ("POST /api/v1/hl7v2/interfaces/{id}", "a"), ("GET /interfaces", "au"),
             ("POST /interfaces/{id}", "a"), ("GET /parked-messages/{id}", "p"),
-            ("GET /api/v1/hl7v2/channels", "au"), ("POST /api/v1/hl7v2/channels/{id}", "a"),
-            ("GET /channels", "au"), ("POST /channels/{id}", "a"),
             ("GET /api/v1/hl7v2/messages", "au"), ("GET /api/v1/hl7v2/messages/{id}", "au"),
             ("POST /api/v1/hl7v2/messages/{id}/replay", "a"),
             ("GET /hl7-messages", "au"), ("GET /hl7-messages/{id}", "au"),
@@ -16,7 +14,6 @@ extension FeatureRoutes {
             "readResultAsHL7v2",
             // They name no record.
             "hl7v2Interfaces", "actOnHL7v2Interface", "interfacesPage", "interfacesPageSubmit",
-            "hl7v2Channels", "actOnHL7v2Channel", "channelsPage", "channelsPageSubmit",
             // It takes a parked message: InterfaceAccessTests asks for a hidden one.
             "parkedMessagePage",
             // They take logged messages: MessageLogTests asks for hidden and erased ones.

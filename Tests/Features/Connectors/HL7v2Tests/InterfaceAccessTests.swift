@@ -84,7 +84,7 @@ import Testing
                     _ = try await doctor.save("/interfaces/lab", ["do": "dismiss", "message": id])
                     #expect(try await doctor.page("/interfaces").contains("Nothing is parked"))
                     let form = ["do": "dismiss", "message": "all"]
-                    #expect(try await doctor.save("/channels/lab", form) == "/interfaces")
+                    #expect(try await doctor.save("/interfaces/lab", form) == "/interfaces")
                 }
             }
         }

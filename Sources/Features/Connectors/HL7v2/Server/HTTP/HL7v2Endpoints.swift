@@ -4,9 +4,9 @@ import HL7v2Parser
 extension HL7v2Feature: EndpointProvider {
     private static let administrators = Permissions.Rule.roles([.administrator])
 
-    package static let endpoints: [Endpoint] = currentEndpoints + logEndpoints + formerEndpoints
+    package static let endpoints: [Endpoint] = interfaceEndpoints + logEndpoints
 
-    private static let currentEndpoints: [Endpoint] = [
+    private static let interfaceEndpoints: [Endpoint] = [
         Endpoint(
             .get, "/api/v1/hl7v2/results/{id}", name: "readResultAsHL7v2",
             permission: .roles(Permissions.treating), traits: .onRecords,
@@ -81,26 +81,5 @@ extension HL7v2Feature: EndpointProvider {
             LogHandler.path + "/{id}", name: "loggedMessagePageSubmit", permission: administrators,
             summary: "Replays a logged HL7 v2 message."
         ) { try await LogHandler($0).submit() },
-    ]
-
-    /// The same routes under the name "channels", which released clients and bookmarks use.
-    private static let formerEndpoints: [Endpoint] = [
-        .json(
-            InterfaceRoutes.formerList, name: "hl7v2Channels", permission: Permissions.operations,
-            summary: "The former path of GET /api/v1/hl7v2/interfaces."
-        ) { FormerInterfaceList(channels: try InterfaceHandler($0).list().interfaces) },
-        .json(
-            InterfaceRoutes.formerAct, name: "actOnHL7v2Channel", permission: administrators,
-            summary: "The former path of POST /api/v1/hl7v2/interfaces/{id}.",
-            problems: [404, 409, 422]
-        ) { try InterfaceHandler($0).act($1) },
-        .page(
-            "/channels", name: "channelsPage", permission: Permissions.operations, traits: [],
-            summary: "The former path of /interfaces.", problems: [404]
-        ) { try await InterfaceHandler($0).listPage() },
-        .post(
-            "/channels/{id}", name: "channelsPageSubmit", permission: administrators, traits: [],
-            summary: "The former path of POST /interfaces/{id}."
-        ) { try await InterfaceHandler($0).submit() },
     ]
 }

@@ -3,18 +3,10 @@ import CairnKit
 enum InterfaceRoutes {
     static let list = Route<NoBody, InterfaceList>(.get, "/api/v1/hl7v2/interfaces")
     static let act = Route<InterfaceRequest, InterfaceStatus>(.post, list.pattern + "/{id}")
-    /// Interfaces were released under the name "channels", whose routes remain.
-    static let formerList = Route<NoBody, FormerInterfaceList>(.get, "/api/v1/hl7v2/channels")
-    static let formerAct = Route<InterfaceRequest, InterfaceStatus>(
-        .post, formerList.pattern + "/{id}")
 }
 
 struct InterfaceList: Codable {
     let interfaces: [InterfaceStatus]
-}
-
-struct FormerInterfaceList: Codable {
-    let channels: [InterfaceStatus]
 }
 
 struct InterfaceRequest: Codable {

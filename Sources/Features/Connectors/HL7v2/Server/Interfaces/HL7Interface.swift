@@ -49,10 +49,7 @@ struct HL7Interface: Sendable {
     }
 
     func log(_ message: Logger.Message, _ metadata: Logger.Metadata) {
-        // "channel" is the field's former name, by which operators may filter.
-        let names: Logger.Metadata = [
-            "interface": "\(settings.name)", "channel": "\(settings.name)",
-        ]
+        let names: Logger.Metadata = ["interface": "\(settings.name)"]
         logger.warning(message, metadata: metadata.merging(names) { $1 })
     }
 
