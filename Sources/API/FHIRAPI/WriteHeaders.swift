@@ -58,10 +58,7 @@ extension FHIRHandler {
     ) async throws -> Response {
         var headers = outcome.row.map(ResourceResponse.headers) ?? HTTPFields()
         if let row = outcome.row, !row.deleted {
-            // Before 0.8.0, `cairn put` reads only a path.
-            let needsPath = isFile && call.header(.userAgent) == "cairn"
-            headers[.location] =
-                "\(needsPath ? "/fhir" : call.fhirBase)/\(ResourceResponse.location(row))"
+            headers[.location] = "\(call.fhirBase)/\(ResourceResponse.location(row))"
         }
         if let receipt = outcome.receipt {
             headers[.cairnTransaction] = receipt.transaction.description

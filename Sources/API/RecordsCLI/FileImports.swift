@@ -58,8 +58,8 @@ struct FileImports: Sendable {
             let answer: JSONView
             do {
                 answer = try await post("/api/v1/imports/format", head)
-            } catch ClientError.notFound, ClientError.refused {
-                // An earlier release has no importers; a refusal is reported for each document.
+            } catch ClientError.refused {
+                // A refusal is reported for each document.
                 return []
             }
             guard let format = answer["format"]?.string ?? options.format(of: file.path) else {

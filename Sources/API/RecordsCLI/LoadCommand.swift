@@ -91,8 +91,8 @@ struct LoadCommand: AsyncParsableCommand {
             let contracts: ContractsStatus?
             do {
                 contracts = try await client.contracts(channel: network.channel)
-            } catch ClientError.notFound, ClientError.refused {
-                // An earlier release has no such route; a refusal is reported for each file.
+            } catch ClientError.refused {
+                // A refusal is reported for each file.
                 contracts = nil
             }
             var loader = Loader(

@@ -3,14 +3,12 @@ import Testing
 
 @Suite("Files go through whole, and never stand in memory", .serialized)
 struct RequestBinaryTests {
-    @Test func theLocationIsAbsoluteExceptForCairnsOwnCommand() async throws {
+    @Test func theLocationIsAbsolute() async throws {
         let bench = try await Bench.start("binary")
-        for (agent, base) in [("curl/8", bench.server.url), ("cairn", "")] {
-            let made = try await bench.client.send(
-                "POST", "/fhir/Binary", Data([1]), type: "text/plain",
-                headers: ["User-Agent": agent])
-            #expect(made.headers["location"]?.hasPrefix("\(base)/fhir/Binary/") == true, "\(made)")
-        }
+        let made = try await bench.client.send(
+            "POST", "/fhir/Binary", Data([1]), type: "text/plain")
+        let prefix = "\(bench.server.url)/fhir/Binary/"
+        #expect(made.headers["location"]?.hasPrefix(prefix) == true, "\(made)")
     }
 
     @Test func smallFilesComeBackByteForByte() async throws {

@@ -46,8 +46,6 @@ struct NetworkKeysCommand: AsyncParsableCommand {
         do {
             let quorum = try await client.ordering(channel: NodeIdentity.channel).quorum
             if quorum == .twoThirds { Output.line("quorum \(quorum.name)") }
-        } catch ClientError.notFound {
-            // A node of release 0.4.0, which knows only the majority.
         } catch {
             Output.error("warning: the node did not report its quorum; a majority is assumed\n")
         }

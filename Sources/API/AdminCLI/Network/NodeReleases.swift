@@ -13,7 +13,7 @@ struct NodeReleases {
     /// Waits a little for nodes that have just started.
     init(_ client: CairnHTTPClient) async throws {
         for _ in 0..<Self.waitSeconds {
-            // Older servers lack the route, and not every signer may read it.
+            // Not every signer may read the status.
             guard let report = try? await client.answer(to: APICall.get("/api/v1/network/status"))
             else { return }
             nodes = report.items("nodes").map {

@@ -11,7 +11,7 @@ enum RemovalEffects {
             lines = try await client.answer(to: APICall.get("/api/v1/network/removals/\(member)"))
                 .items("effects").compactMap(\.string)
         } catch let error as ClientError where !error.isUnreachable {
-            // Older servers lack the route, and not every signer may read it.
+            // Not every signer may read this.
             lines = ["This node does not say what it affects: \(error.message)."]
         }
         for line in lines { Output.error(TerminalText.escaped("- " + line) + "\n") }

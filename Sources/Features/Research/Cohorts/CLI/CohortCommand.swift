@@ -108,13 +108,7 @@ struct CohortCommand: AsyncParsableCommand {
         private func confirmedCost(_ client: CairnHTTPClient) async throws -> Double? {
             let asks = !yes && isatty(STDIN_FILENO) == 1 && Output.isErrorTerminal
             guard asks || !output.json else { return nil }
-            let cost: CohortCost
-            do {
-                cost = try await client.answer(to: CohortsFeature.cost.call(body: request))
-            } catch ClientError.notFound {
-                // Release 0.7 lacks the route. The count refuses an unknown study.
-                return nil
-            }
+            let cost = try await client.answer(to: CohortsFeature.cost.call(body: request))
             for line in cost.lines { Output.error(TerminalText.escaped(line) + "\n") }
             guard asks, cost.isAffordable else { return nil }
             guard cost.epsilon > 0 else { return 0 }

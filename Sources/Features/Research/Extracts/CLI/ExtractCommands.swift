@@ -19,8 +19,7 @@ struct ExtractCommand: AsyncParsableCommand {
             """, examples: "--out diabetes", "9c2e --out labs --view results.json --format ndjson")
 
     @Argument(help: ArgumentHelp("The study, if you have more than one.", valueName: "study"))
-    var name: String?
-    @Option(help: .hidden) var study: String?
+    var study: String?
     @Option(help: ArgumentHelp("A new or empty folder.", valueName: "folder")) var out: String
     @Option(
         name: .customLong("view"), parsing: .upToNextOption,
@@ -33,7 +32,7 @@ struct ExtractCommand: AsyncParsableCommand {
     func run() async throws {
         let folder = ExtractFolder(path: out)
         let body = JSONObject([
-            "study": name ?? study, "format": format, "views": try views.map(Self.view),
+            "study": study, "format": format, "views": try views.map(Self.view),
         ])
         // Before any patient's data is used.
         try folder.prepare()

@@ -63,7 +63,6 @@ struct GenomeCommand: AsyncParsableCommand {
 
         @Argument(help: "A chromosome, a position or a range; 1-based, with both ends.")
         var region: String?
-        @Option(name: .customLong("region"), help: .hidden) var regionOption: String?
         @Option(help: "The patient's id.") var patient: String
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
@@ -72,7 +71,7 @@ struct GenomeCommand: AsyncParsableCommand {
             let found = try await server.withClient { client, _ in
                 func page(_ offset: Int) async throws -> VariantPage {
                     let query: KeyValuePairs = [
-                        "region": region ?? regionOption, "offset": "\(offset)",
+                        "region": region, "offset": "\(offset)",
                         "count": "\(VariantPage.countMax)",
                     ]
                     let id = String(patient.trimmingPrefix("Patient/"))

@@ -61,9 +61,7 @@ struct StudyCommand: ParsableCommand {
         /// Protocols are documents, at most with some images.
         private static let protocolBytesMax = 256 << 20
 
-        @Argument(help: ArgumentHelp("The title, or use --title.", valueName: "title"))
-        var name: String?
-        @Option(help: .hidden) var title: String?
+        @Argument(help: "The title.") var title: String
         @Option(help: "What the study is for, in words that patients understand.")
         var purpose: String
         @Option(name: [.long, .customLong("epsilon")], help: "The privacy budget, as epsilon.")
@@ -88,10 +86,6 @@ struct StudyCommand: ParsableCommand {
         var protocolFile: String?
         @OptionGroup var options: SigningOptions
 
-        func validate() throws {
-            guard (name == nil) != (title == nil) else { throw ValidationError("give one title") }
-        }
-
         func run() async throws {
             let digest = try protocolFile.map { file in
                 let bytes = try FileWriting.read(file, bytesMax: Self.protocolBytesMax)
@@ -101,7 +95,7 @@ struct StudyCommand: ParsableCommand {
                 return "\(Digest.sha256(bytes))"
             }
             let body = ProposalRequest(
-                title: name ?? title, purpose: purpose, budget: budget, types: types,
+                title: title, purpose: purpose, budget: budget, types: types,
                 sensitive: sensitive, start: start, end: end, members: members, protocol: digest)
             try await options.server.withClient { client, wallet in
                 let signed = try await client.sign(
