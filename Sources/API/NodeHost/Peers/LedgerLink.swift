@@ -2,7 +2,7 @@ import CairnKit
 import Compression
 
 /// Carries blocks from a peer and submissions to it. On a slow link they are compressed, and resume
-/// after a disconnection. With a peer that lacks those routes, it uses the plain ones.
+/// after a disconnection.
 final class LedgerLink: Sendable {
     private let isDeclaredSlow: Bool
     /// The path prefix of this channel's routes.
@@ -15,7 +15,6 @@ final class LedgerLink: Sendable {
         var seemsSlow = false
         /// Whether the last large submission broke off.
         var wasUploadCut = false
-        var isPeerOld = false
         /// Only the peer that began a block may finish it, or one could spoil the others' streams.
         var partial: (server: String, block: BlockStreamReader.Partial)?
         var partBytes = LedgerLink.partBytesMin
@@ -59,21 +58,11 @@ final class LedgerLink: Sendable {
             }
             isSlow = start + Self.slowGreeting < .now
         }
-        state.withLock {
-            $0.seemsSlow = isSlow
-            $0.isPeerOld = false
-        }
+        state.withLock { $0.seemsSlow = isSlow }
         if isSlow {
             let tail = partial.map { "&tail=\($0.missingBytes)" } ?? ""
             let target = "\(base)/compressed-blocks?from=\(height)\(tail)&proxy=\(isProxied)"
-            do {
-                return try await read(client, target, StreamDecompressor(), partial, take)
-            } catch PeerError.refused(404, _) {
-                guard !isProxied else {
-                    throw NodeError(.unavailable, "the peer's release is too old for --slow-link")
-                }
-                state.withLock { $0.isPeerOld = true }
-            }
+            return try await read(client, target, StreamDecompressor(), partial, take)
         }
         try await read(client, "\(base)/blocks?from=\(height)", nil, nil, take)
     }
@@ -103,10 +92,9 @@ final class LedgerLink: Sendable {
     func submit(_ bytes: [UInt8], to client: PeerClient) async -> FollowedOrdering.Forwarded {
         let isLarge = (Self.smallBytes...SubmissionPart.bytesMax).contains(bytes.count)
         var outcome: FollowedOrdering.Forwarded?
-        if isLarge, state.withLock({ ($0.seemsSlow || $0.wasUploadCut) && !$0.isPeerOld }) {
+        if isLarge, state.withLock({ $0.seemsSlow || $0.wasUploadCut }) {
             outcome = await upload(bytes, to: client)
-        }
-        if outcome == nil {
+        } else {
             do throws(PeerError) {
                 _ = try await client.post("\(base)/submissions", bytes)
             } catch {
@@ -117,10 +105,9 @@ final class LedgerLink: Sendable {
         return outcome ?? .taken
     }
 
-    /// - Returns: `nil` if the peer takes no parts.
     private func upload(
         _ submission: [UInt8], to client: PeerClient
-    ) async -> FollowedOrdering.Forwarded? {
+    ) async -> FollowedOrdering.Forwarded {
         var (bytes, part) = SubmissionPart.pack(submission)
         do {
             let place = try await turn.enter()
@@ -133,9 +120,6 @@ final class LedgerLink: Sendable {
                 part.offset = arrived
             }
             return .taken
-        } catch PeerError.refused(404, _) {
-            state.withLock { $0.isPeerOld = true }
-            return nil
         } catch {
             state.withLock { $0.partBytes = Self.partBytesMin }
             // The queue keeps an uncertain submission, and so the upload is continued.

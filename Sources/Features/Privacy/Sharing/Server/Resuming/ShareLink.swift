@@ -10,8 +10,6 @@ final class ShareLink: Sendable {
         var budget = ShareLink.budgets.lowerBound
         /// What the other node has of this one's batch.
         var arrived: [SharePart.Piece] = []
-        /// When that node last lacked the routes for parts.
-        var refused: ContinuousClock.Instant?
     }
 
     private let receiver: ShareReceiver
@@ -22,8 +20,6 @@ final class ShareLink: Sendable {
     private static let budgets = (32 << 10)...ShareSender.bytesMax
     /// Parts grow or shrink until one takes this long.
     private static let partTime = Duration.seconds(3)...Duration.seconds(10)
-    /// The wait before a node of 0.5.0 or earlier is asked for parts again.
-    private static let upgradeWait = Duration.seconds(600)
 
     init(_ receiver: ShareReceiver, isSlow: Bool) {
         self.receiver = receiver
@@ -67,18 +63,10 @@ final class ShareLink: Sendable {
     ) async throws -> SharePart? {
         let known = state.withLock { $0 }
         let start = ContinuousClock.now
-        guard isSlow || known.wasCut,
-            known.refused.map({ $0 + Self.upgradeWait < start }) != false
-        else { return nil }
-        let (part, answer): (SharePart, SharePart)
-        do {
-            part = try make(known)
-            answer = try SharePart(
-                decoding: await transport.post("/peer/v1/\(route)", part.encoded))
-        } catch let error as NodeError where error.message.hasPrefix("not-found:") {
-            state.withLock { $0.refused = start }
-            return nil
-        }
+        guard isSlow || known.wasCut else { return nil }
+        let part = try make(known)
+        let answer = try SharePart(
+            decoding: await transport.post("/peer/v1/\(route)", part.encoded))
         let time = ContinuousClock.now - start
         let bounds = Self.budgets
         state.withLock {
