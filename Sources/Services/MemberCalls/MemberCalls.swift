@@ -25,6 +25,10 @@ package final class MemberCalls: Sendable {
     package static let messageBytesMax = 6 << 20
     /// Replies are padded to a multiple of this, which hides the length of all but long lists.
     private static let paddingBytes = 64 << 10
+    /// The reply to a call that no feature answers. The caller recognises it by its message, which
+    /// must therefore stay the same between releases.
+    private static let unknownCall = NodeError(
+        .notFound, "the other member's node does not support this request")
 
     init(_ context: NodeContext) {
         state = context.records.state
@@ -44,8 +48,8 @@ package final class MemberCalls: Sendable {
     ///
     /// - Parameter hidesLength: has the answer padded if it passes a relay, whose member may be a
     ///   competitor.
-    /// - Throws: the other member's `NodeError`; `unavailable` if it does not answer in time, and
-    ///   `memberLeft` if it has left the network.
+    /// - Throws: the other member's `NodeError`; `notFound` if its node lacks the call,
+    ///   `unavailable` if it does not answer in time, and `memberLeft` if it has left the network.
     package func ask<Answer: Decodable>(
         _ member: Identifier, _ name: String, _ question: some Encodable, hidesLength: Bool = false
     ) async throws -> Answer {
@@ -60,6 +64,11 @@ package final class MemberCalls: Sendable {
             for node in try nodes(of: member) {
                 request.isPadded = hidesLength && peers.mayRelay(to: node)
                 guard let reply = try? await Self.send(request, to: node, peers) else { continue }
+                guard reply.failure?.message != Self.unknownCall.message else {
+                    throw NodeError(
+                        .notFound, "the node of \(memberName) does not support this request",
+                        hint: "its operator can upgrade it")
+                }
                 if let failure = reply.failure { throw failure.error }
                 return try CallMessage.decode(reply.body ?? Data())
             }
@@ -102,9 +111,7 @@ package final class MemberCalls: Sendable {
         -> CallMessage.Reply
     {
         let call = MemberCall(name: request.name, member: member, body: request.body)
-        var failure = NodeError(
-            .notFound, "the other member's node does not support this request",
-            hint: "its operator can upgrade it")
+        var failure = Self.unknownCall
         do {
             guard environment.withLock({ $0 })?.servesRecords() == true else {
                 throw NodeError(.unavailable, "the other member's node is catching up")

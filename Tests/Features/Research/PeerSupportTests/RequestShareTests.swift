@@ -22,7 +22,6 @@ import Testing
             try await stage.accessRequest()
             try await stage.objection()
             try await stage.correctionRequest()
-            try await stage.earlierRelease()
         }
     }
 }
@@ -175,13 +174,5 @@ private struct RequestStage {
         try await staff.wait("/corrections/Condition/second/error", for: "Nor this")
         try await hospital.erase(patient: "di")
         #expect(try kept(disputed[1], at: clinic).isEmpty)
-    }
-
-    /// A node of Cairn 0.5.0 sends the request itself.
-    func earlierRelease() async throws {
-        let request = try await request("eve")
-        let _: Bool = try await hospital.node.services[MemberCalls.self].ask(
-            clinic.id, "portal.request", request)
-        #expect(try await officer.get(request.path).shows("Waiting"))
     }
 }

@@ -14,8 +14,6 @@ extension CorrectionRequests {
         case check = "correction-request.check"
         /// The `SharedValue` of a note.
         case shared = "correction-request.shared"
-        /// A whole request, from a node of Cairn 0.5.0.
-        case unshared = "correction-request"
     }
 
     private static let unconnected = NodeError(
@@ -52,13 +50,7 @@ extension CorrectionRequests {
         else { throw Self.unconnected }
         var note = request.content
         note.text = ""
-        do {
-            try await ask(custodian, .check, note)
-        } catch let error as NodeError where error.code == .notFound {
-            // The custodian's node does not support this call.
-            throw NodeError(
-                .unavailable, "the keeper's node must be upgraded before it can take this request")
-        }
+        try await ask(custodian, .check, note)
         note.text = request.content.text
         note.home = "\(home.record)"
         note.isUnsent = true
@@ -105,7 +97,6 @@ extension CorrectionRequests: MemberCallHandler {
         switch CallName(rawValue: call.name) {
         case nil: return nil
         case .check: _ = try await isNew(try checked(try call.question(), from: call.member))
-        case .unshared: try await accept(try checked(try call.question(), from: call.member))
         case .shared:
             let shared: SharedValue = try call.question()
             guard let note = try await sharing.receive(shared, from: call.member, in: store) else {

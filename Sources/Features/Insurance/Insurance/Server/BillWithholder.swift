@@ -59,11 +59,8 @@ struct BillWithholder: InsurancePart {
 
     /// Asks a provider whether each bill is still permitted. Unanswered ids are left out.
     private func ask(_ provider: Data, aboutBills ids: [String]) async -> [String: Bool] {
-        var answer = [String: Bool]()
-        do { answer = try await insurance.calls.ask(provider, .bills, ids) } catch {
-            // A node of release 0.5.0 does not implement this call, and never withdraws a bill.
-            if (error as? NodeError)?.code == .notFound { for id in ids { answer[id] = true } }
-        }
+        let answer: [String: Bool]
+        do { answer = try await insurance.calls.ask(provider, .bills, ids) } catch { return [:] }
         let asked = Set(ids)
         return answer.filter { asked.contains($0.key) }
     }

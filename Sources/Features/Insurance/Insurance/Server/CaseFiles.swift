@@ -138,7 +138,7 @@ struct ClaimSubmission: Codable, Sendable {
     let tokens: [Int: Tokens]
     /// What another insurer has granted, by line; `nil` where the provider's node does not know.
     let paidByOthers: [Int: Int64]?
-    /// `nil` from release 0.5.0, which sent the whole Claim and all cited records.
+    /// `nil` in a file of release 0.5.0, which has the whole Claim and all cited records.
     var evidence: Evidence?
 }
 

@@ -38,13 +38,7 @@ struct ClaimQuestions: InsurancePart {
             throw InsuranceLedger.missing(isPolicy: false)
         }
         let question = InsuranceCall.Question(claim: "\(id)", text: text)
-        do {
-            let _: Bool = try await insurance.calls.ask(entry.member, .ask, question)
-        } catch let error as NodeError where error.code == .notFound {
-            throw NodeError(
-                .conflict, "the provider's node does not take questions on this claim",
-                hint: "it may run an earlier release; contact the provider directly")
-        }
+        let _: Bool = try await insurance.calls.ask(entry.member, .ask, question)
     }
 
     /// The questions on claims, by id. Claims whose bill is withheld, or whose provider does not
@@ -63,12 +57,11 @@ struct ClaimQuestions: InsurancePart {
     private func fetch(_ ids: [String], from provider: Data) async throws -> [String:
         [ClaimQuestion]]
     {
-        var found: [String: [ClaimQuestion]] = [:]
+        let found: [String: [ClaimQuestion]]
         do {
             found = try await insurance.calls.ask(provider, .questions, ids)
-        } catch let error as NodeError {
-            // A node of an earlier release does not implement this call, and has no questions.
-            guard error.code == .notFound else { return [:] }
+        } catch is NodeError {
+            return [:]
         }
         return Dictionary(ids.map { ($0, found[$0] ?? []) }) { first, _ in first }
     }

@@ -31,14 +31,10 @@ extension Pharmacy {
         else { return }
         for found in try records.index.lineage.derived(from: [record]) {
             guard let fill = DispenseRecord.fill(of: found.row.fhirID) else { continue }
-            do {
-                let codes: [String] = try await ledger.access.services[MemberCalls.self].ask(
-                    custodian, LabelQuestion.name,
-                    LabelQuestion(record: record, fill: fill, version: entry.version))
-                try await ledger.access.raiseLabel(of: found, by: Choice(names: Set(codes)))
-            } catch let error as NodeError where error.code == .notFound {
-                FailureLog.note("asking an issuer before 0.7.0 for a label", error)
-            }
+            let codes: [String] = try await ledger.access.services[MemberCalls.self].ask(
+                custodian, LabelQuestion.name,
+                LabelQuestion(record: record, fill: fill, version: entry.version))
+            try await ledger.access.raiseLabel(of: found, by: Choice(names: Set(codes)))
         }
     }
 }

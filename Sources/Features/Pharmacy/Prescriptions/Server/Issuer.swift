@@ -368,9 +368,6 @@ final class Issuer: Sendable {
 
 extension Issuer: MemberCallHandler {
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
-        if call.name == HoldQuestion.name {
-            return try await holds(call.question(), for: call.member)
-        }
         if call.name == LabelQuestion.name {
             return try await label(call.question(), for: call.member)
         }

@@ -17,7 +17,7 @@ final class CustodianService: MemberCallHandler, ClosableService {
     func close() { handlers.withLock { $0 = nil } }
 
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
-        guard let name = PortalCall(rawValue: call.name), name != .request, name != .sharedRequest
+        guard let name = PortalCall(rawValue: call.name), name != .sharedRequest
         else { return nil }
         guard let handlers = handlers.withLock({ $0 }) else {
             throw NodeError(.unavailable, "the other member's node is starting")
@@ -30,7 +30,7 @@ final class CustodianService: MemberCallHandler, ClosableService {
         case .prepare: try await custodian.prepare(call.question())
         case .submit: try await custodian.submit(call.question())
         case .stolen: try await custodian.endConsents(signedBy: call.question())
-        case .request, .sharedRequest: nil
+        case .sharedRequest: nil
         }
     }
 }

@@ -16,10 +16,8 @@ enum PortalCall: String {
     case prepare = "portal.prepare"
     /// A `WireSubmitItem`, answered with the transaction's id.
     case submit = "portal.submit"
-    /// A `RecordsRequest`, new or answered, from or to a node of Cairn 0.5.0.
-    case request = "portal.request"
-    /// A list with one request's `SharedValue`. An empty list asks whether the node supports this
-    /// call.
+    /// A list with the `SharedValue` of one `RecordsRequest`, new or answered. A node of 0.8.0 first
+    /// sends an empty list.
     case sharedRequest = "portal.shared-request"
 
     /// Asks for the consents that connect a patient's records with their home member.
@@ -82,8 +80,8 @@ enum PortalCall: String {
     /// A consent or an objection.
     struct Rule: Codable {
         let id, sentence: String
-        /// By language tag, so that the custodian does not learn the reader's. 0.5.0 sends none.
-        var translations: [String: String]?
+        /// By language tag, so that the custodian does not learn the reader's.
+        let translations: [String: String]
     }
 
     /// What a person signs to prove to a custodian that their identities at both members are

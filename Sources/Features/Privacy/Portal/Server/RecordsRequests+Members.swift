@@ -6,13 +6,6 @@ import Sharing
 extension RecordsRequests {
     private var sharing: ShareExchange { access.services[ShareExchange.self] }
 
-    private func ask(_ member: Identifier, _ name: PortalCall, _ question: some Encodable)
-        async throws
-    {
-        let _: Bool = try await access.services[MemberCalls.self].ask(
-            member, name.rawValue, question)
-    }
-
     /// A request that is refused keeps back no other.
     func deliver(to member: Identifier) async throws {
         var refusal: NodeError?
@@ -50,18 +43,14 @@ extension RecordsRequests {
         guard try sharing.disclosures.obstacle(to: entry.found, in: disclosure) == nil else {
             return false
         }
+        guard
+            let shared = try await sharing.share(
+                value: entry.row, with: member, for: .treat, on: ground)
+        else { return false }
+        let _: Bool = try await access.services[MemberCalls.self].ask(
+            member, PortalCall.sharedRequest.rawValue, [shared])
         // A share's hand-over is logged once, and a grant with the share that gives it.
-        var isLogged = request.answer != .declined || request.custodian == access.member
-        if try await takesShares(member) {
-            guard
-                let shared = try await sharing.share(
-                    value: entry.row, with: member, for: .treat, on: ground)
-            else { return false }
-            try await ask(member, .sharedRequest, [shared])
-        } else {
-            try await ask(member, .request, request)
-            isLogged = request.answer == .granted
-        }
+        let isLogged = request.answer != .declined || request.custodian == access.member
         if !isLogged {
             try await access.logHandOver(
                 of: record, about: entry.found.data.subject, to: member, for: .treat)
@@ -69,16 +58,8 @@ extension RecordsRequests {
         return true
     }
 
-    /// A node of Cairn 0.5.0 would refuse the copy for ever.
-    private func takesShares(_ member: Identifier) async throws -> Bool {
-        do {
-            try await ask(member, .sharedRequest, [SharedValue]())
-            return true
-        } catch let error as NodeError where error.code == .notFound { return false }
-    }
-
     /// - Parameter origin: the record that it was shared as.
-    private func take(_ sent: RecordsRequest, from member: Identifier, origin: Identifier?)
+    private func take(_ sent: RecordsRequest, from member: Identifier, origin: Identifier)
         async throws
     {
         var request = sent
@@ -109,15 +90,11 @@ extension RecordsRequests {
 
 extension RecordsRequests: MemberCallHandler {
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
-        switch PortalCall(rawValue: call.name) {
-        case .request: try await take(try call.question(), from: call.member, origin: nil)
-        case .sharedRequest:
-            if let shared = try call.question(as: [SharedValue].self).first,
-                let copy = try await sharing.receive(shared, from: call.member, in: store)
-            {
-                try await take(copy.value.request, from: call.member, origin: copy.row.record)
-            }
-        default: return nil
+        guard PortalCall(rawValue: call.name) == .sharedRequest else { return nil }
+        if let shared = try call.question(as: [SharedValue].self).first,
+            let copy = try await sharing.receive(shared, from: call.member, in: store)
+        {
+            try await take(copy.value.request, from: call.member, origin: copy.row.record)
         }
         return true
     }

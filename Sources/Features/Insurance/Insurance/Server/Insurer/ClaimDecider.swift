@@ -30,7 +30,9 @@ struct ClaimDecider: InsurancePart {
         -> ClaimReport
     {
         let (id, sent) = try await insurance.calls.addressed(submission.id, by: provider)
-        let evidence = submission.evidence ?? Evidence()
+        guard let evidence = submission.evidence else {
+            throw NodeError(.unprocessable, "the claim does not list the records that it cites")
+        }
         if sent.status == .submitted,
             try await !insurance.citedCopies.awaitCopies(evidence, of: sent)
         {
@@ -55,7 +57,7 @@ struct ClaimDecider: InsurancePart {
             // An earlier share has ended meanwhile, and its copies come again under this claim's.
             return ClaimReport(revision: entry.revision)
         }
-        // A provider of release 0.5.0 sends the records along. They are used, and not kept.
+        // The plan's rules also see the directory records that came with the bill.
         let cited =
             try shared
             + submission.claim.content.json.items("contained")

@@ -203,7 +203,7 @@ extension Holding {
 extension HTML {
     fileprivate mutating func rule(_ rule: PortalCall.Rule) {
         element("li") { html in
-            html.element("span", rule.translations?[Language.current.rawValue] ?? rule.sentence)
+            html.element("span", rule.translations[Language.current.rawValue] ?? rule.sentence)
             html.confirmation(
                 localized("Withdraw"),
                 localized("Withdraw the rule above? It stops applying immediately."),
