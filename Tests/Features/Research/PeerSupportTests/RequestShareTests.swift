@@ -22,6 +22,7 @@ import Testing
             try await stage.accessRequest()
             try await stage.objection()
             try await stage.correctionRequest()
+            await stage.unknownCall()
         }
     }
 }
@@ -174,5 +175,15 @@ private struct RequestStage {
         try await staff.wait("/corrections/Condition/second/error", for: "Nor this")
         try await hospital.erase(patient: "di")
         #expect(try kept(disputed[1], at: clinic).isEmpty)
+    }
+
+    /// A call that a member's node lacks is refused with that member's name.
+    func unknownCall() async {
+        let error = await #expect(throws: NodeError.self) {
+            let _: Bool = try await hospital.node.services[MemberCalls.self].ask(
+                clinic.id, "portal.unknown", true)
+        }
+        #expect(error?.code == .notFound)
+        #expect(error?.message == "the node of Clinic does not support this request")
     }
 }
