@@ -113,33 +113,6 @@ extension ContractVersions {
     /// absolute one, as releases before 0.7.0 do.
     package static let relativeVersion: UInt32 = 6
 
-    /// Whether an intent activates at a relative height before `relativeVersion`, or proposes or
-    /// approves that. Nodes submit none. Ledgers still accept them, because 0.7.0 wrote some.
-    package static func hasEarlyRelativeHeight(_ intent: Intent, _ state: StateOverlay) throws
-        -> Bool
-    {
-        if intent.contract == Contracts.Name.approvals.rawValue {
-            let proposed: [UInt8]? =
-                switch WireApprovalsCommand(command: intent.command)?.command {
-                case .propose(let propose): [UInt8](propose.intent)
-                case .approve(let approve):
-                    try Digest(approve.intent)
-                        .flatMap { try state.value(.proposal($0), as: WireProposalState.self) }
-                        .map { [UInt8]($0.intent) }
-                default: nil
-                }
-            guard let inner = proposed.flatMap({ try? Intent(bytes: $0) }),
-                inner.contract == Contracts.Name.members.rawValue
-            else { return false }
-            return try hasEarlyRelativeHeight(inner, state)
-        }
-        guard intent.contract == Contracts.Name.members.rawValue,
-            case .activate(let activate) = WireMembersCommand(command: intent.command)?.command,
-            delay(in: activate.height) != nil
-        else { return false }
-        return try !isActive(intent.contract, relativeVersion, state)
-    }
-
     /// The height that stands for so many blocks after the accepting one.
     package static func relativeHeight(after blocks: UInt32) -> UInt64 {
         relativeBase + UInt64(blocks)

@@ -93,7 +93,6 @@ extension LedgerEngine {
                     if checksPasskeys, let problem = try doubt(about: verified.transaction) {
                         throw problem
                     }
-                    if checksPasskeys { try requireAgreedHeight(verified.transaction.intent) }
                     valid.append((verified, Waiter(gathering: gathering, place: place)))
                 } catch { gathering.put(.failure(StampRefusal.error(error)), at: place) }
             }

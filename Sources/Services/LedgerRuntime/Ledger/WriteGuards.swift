@@ -41,16 +41,6 @@ extension LedgerEngine {
         }
         return results
     }
-
-    /// Refuses an activation whose height nodes of an older release would read differently.
-    func requireAgreedHeight(_ intent: Intent) throws {
-        guard try ContractVersions.hasEarlyRelativeHeight(intent, state.overlay) else { return }
-        throw NodeError(
-            .conflict,
-            "this activation counts its blocks from the last signature, which would fork a node "
-                + "older than 0.7.0",
-            hint: "propose it again with this release's `cairn network activate`")
-    }
 }
 
 extension UnverifiedTransaction {

@@ -56,7 +56,8 @@ import Testing
         }
         let assumed = layout.deviation(milliEpsilon: 500, members: 3)
         #expect(abs((squares / 2_000).squareRoot() / assumed - 1) < 0.06)
-        #expect(2 * assumed < layout.deviation(milliEpsilon: 500, members: 3, isLaplace: true))
+        let laplace = Double(layout.length) * NoiseShare.deviation(members: 3) * 1_000 / 500
+        #expect(2 * assumed < laplace)
     }
 
     /// The noise is more than twice the sampling error here, so intervals without it would fail.

@@ -17,11 +17,6 @@ enum Change: Codable, Sendable {
     /// The primary has indexed this block; all that it changed for it came before.
     case height(UInt64)
 
-    /// For a replica that knows no feature stores. It still takes its place in the feed.
-    var withoutStores: Change {
-        if case .stores = self { .packs(PackedRows([])) } else { self }
-    }
-
     var sizeBytes: Int {
         switch self {
         case .keystore(let rows), .packs(let rows), .stores(let rows): rows.bytes.count + 32
@@ -71,8 +66,8 @@ struct PackedRows: Codable, Sendable {
 struct BeginRequest: Codable, Sendable {
     /// Of its ledger. A primary that cannot index that far lacks keys which the replica may have.
     let height: UInt64
-    /// Absent from a replica of release 0.5.0, which knows no changes of feature stores.
-    var hasStores: Bool? = true
+    /// Always set: without it, a node of 0.8.0 does not replicate feature stores.
+    var hasStores = true
 }
 
 struct BeginAnswer: Codable, Sendable {
@@ -81,8 +76,8 @@ struct BeginAnswer: Codable, Sendable {
     let next: UInt64
     let height: UInt64
     let generation: Data
-    /// Absent from a primary of release 0.5.0, which does not replicate feature stores.
-    var hasStores: Bool? = true
+    /// As in ``BeginRequest``.
+    var hasStores = true
 }
 
 /// `POST /peer/v1/replica-adopt`: files from before feature stores were replicated.
@@ -118,7 +113,7 @@ struct ChangesRequest: Codable, Sendable {
     /// Fingerprint of its token and reservation keys.
     let keys: Data
     /// As in ``BeginRequest``.
-    var hasStores: Bool? = true
+    var hasStores = true
 }
 
 struct ChangesAnswer: Codable, Sendable {

@@ -70,11 +70,9 @@ final class VaultFollower: Sendable {
         }
         try await compare(.keystore, with: link)
         try await compare(.packs, with: link)
-        if begun.hasStores == true {
-            try await handOverStores(to: link, session: begun.session)
-            try tables.stores.markReplicated()
-            try await compare(.stores, with: link)
-        }
+        try await handOverStores(to: link, session: begun.session)
+        try tables.stores.markReplicated()
+        try await compare(.stores, with: link)
         var reached = begun.height
         while true {
             let answer = try await pull(from: link, published: nil, isWhole: false)

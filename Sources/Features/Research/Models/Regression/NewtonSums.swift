@@ -39,14 +39,8 @@ struct NewtonSums {
     }
 
     /// The standard deviation of an entry's noise.
-    ///
-    /// - Parameter isLaplace: whether any member adds Laplace noise, as release 0.7 does.
-    func deviation(milliEpsilon: UInt64, members: Int, isLaplace: Bool = false) -> Double {
-        let unit =
-            isLaplace
-            ? Double(length) * NoiseShare.deviation(members: members)
-            : CubeNoise.deviation(length: length, members: members)
-        return unit * 1_000 / Double(milliEpsilon)
+    func deviation(milliEpsilon: UInt64, members: Int) -> Double {
+        CubeNoise.deviation(length: length, members: members) * 1_000 / Double(milliEpsilon)
     }
 
     /// Its sums among those of a linear regression with further covariates.

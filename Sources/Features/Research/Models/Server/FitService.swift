@@ -92,8 +92,7 @@ final class FitService: Sendable {
                     try question.sumQuestion(milliEpsilon: plan.milliEpsilon), in: round,
                     magnitudeMax: NewtonSums.magnitudeMax)
                 let deviation = layout.deviation(
-                    milliEpsilon: plan.milliEpsilon, members: round.members.count,
-                    isLaplace: sum.labels.count < round.members.count)
+                    milliEpsilon: plan.milliEpsilon, members: round.members.count)
                 let assumed = addsNoise.withLock { $0 } ? deviation : 0
                 solver.step(sum.values, deviation: assumed)
                 guard specification.isAdjusted, specification.family == .linear else { continue }
@@ -185,7 +184,7 @@ extension FitService: BlockingSummandSource {
         guard addsNoise.withLock({ $0 }) else { return Summand(values: sums) }
         let noise = layout.noise(milliEpsilon: sum.milliEpsilon)
         var random = SystemRandomNumberGenerator()
-        // The label tells the researcher's node which noise this member added.
+        // Without the label, a researcher's node of 0.8.0 assumes Laplace noise.
         return Summand(
             values: zip(sums, noise.sample(share, using: &random)).map { $0 + $1 },
             labels: ["k-norm \(member)"])

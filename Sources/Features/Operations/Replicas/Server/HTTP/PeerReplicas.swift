@@ -60,7 +60,7 @@ extension ReplicaGroup {
             throw NodeError(.unavailable, "the primary does not reach etcd")
         }
         return try await BlockingPool.run { [self] in
-            if request.hasStores == true { try follower.tables.stores.markReplicated() }
+            try follower.tables.stores.markReplicated()
             return indexer.vault.keystore.withGeneration { generation in
                 let (next, height) = feed.begin(node)
                 return BeginAnswer(
@@ -97,7 +97,6 @@ extension ReplicaGroup {
     ) async throws -> ChangesAnswer {
         guard request.session == session else { return ChangesAnswer() }
         var answer = await feed.changes(for: node, request)
-        if request.hasStores != true { answer.changes = answer.changes?.map(\.withoutStores) }
         answer.receiptsNs = follower.tables.receiptsNs
         let keys = identity.keys
         if [UInt8](request.keys) != keys.rotatedFingerprint {
