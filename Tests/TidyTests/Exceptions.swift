@@ -36,6 +36,7 @@ enum Exceptions {
     static let largeFiles: Set<String> = [
         "Tests/Fixtures/v0.4.0/release.tar.xz", "Tests/Fixtures/v0.5.0/release.tar.xz",
         "Tests/Fixtures/v0.6.0/release.tar.xz", "Tests/Fixtures/v0.7.0/release.tar.xz",
+        "Tests/Fixtures/v0.8.0/release.tar.xz",
     ]
 
     /// Places where `UnsortedIteration` is mistaken: path and name.

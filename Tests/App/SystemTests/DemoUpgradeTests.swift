@@ -17,10 +17,11 @@ struct DemoUpgradeTests {
         }
     }
 
-    /// 0.5.0, 0.6.0 and 0.7.0.
+    /// 0.5.0 to 0.8.0.
     static let releases = [
         Release(commit: "0a93774f", wasmtime: nil), Release(commit: "13911278", wasmtime: "51.0.0"),
         Release(commit: "de00ab33", wasmtime: "48.0.0"),
+        Release(commit: "972cfdb9", wasmtime: "48.0.0"),
     ]
 
     static let hasPrograms = releases.allSatisfy {

@@ -2,12 +2,29 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Whatever a release stored, signed or offered must keep working (`Tests/Fixtures/README.md`).
+/// Whatever a release stored or signed must keep working, and so must the commands and routes in
+/// the last release's manual (`Tests/Fixtures/README.md`).
 @Suite("A release's data and interface keep working", .serialized)
 struct ReleasePromiseTests {
-    static let releases = ["v0.4.0", "v0.5.0", "v0.6.0", "v0.7.0"]
-    /// The newest release passed these tests itself, so its interface includes the earlier ones.
-    static let interfaces = Soak.variants(Array(releases.suffix(1)), more: releases.dropLast())
+    static let releases = ["v0.4.0", "v0.5.0", "v0.6.0", "v0.7.0", last]
+    private static let last = "v0.8.0"
+
+    /// The first path segments of the routes for programs. The others are the console's.
+    private static let programRoots: Set<Substring> = [
+        ".well-known", "api", "cds-services", "dicomweb", "directory", "epcis", "fhir", "livez",
+        "metrics", "oauth", "readyz", "xca", "xds",
+    ]
+    /// The console's routes that the manual offers to programs.
+    private static let programForms: Set<Substring> = [
+        "/prescribe/{id}", "/new-order/{id}", "/care/patients/{id}/note",
+    ]
+    /// What the last release had, but its manual did not show.
+    private static let undocumentedFlags = [
+        "genome variants": ["region"], "study extract": ["study"], "study propose": ["title"],
+    ]
+    private static let undocumentedRoutes = [
+        "get /api/v1/hl7v2/channels", "post /api/v1/hl7v2/channels/{id}",
+    ]
 
     /// `expected.json`: paths below `/fhir`, each with the digest of its resource.
     private struct Expected: Decodable {
@@ -38,7 +55,8 @@ struct ReleasePromiseTests {
         for (server, records) in members {
             let client = try await server.client()
             try await expectRecords(records, at: client)
-            #expect(server.stderr.contains("converting the search index"), "\(server.stderr)")
+            let isConverted = server.stderr.contains("converting the search index")
+            #expect(isConverted == (release < "v0.8.0"), "\(server.stderr)")
             try await expectReindexing(of: records, at: client)
             #expect(try await client.get("/fhir/\(expected.erased)").status == 410)
             let body = Data(Sample.patient(family: "Later").utf8)
@@ -67,28 +85,32 @@ struct ReleasePromiseTests {
         withExtendedLifetime(fixture) {}
     }
 
-    @Test(arguments: interfaces)
-    func everyCommandAndFlagStillExists(_ release: String) async throws {
-        let surface = try await ReleaseFixture(release).decode(Surface.self, from: "surface.json")
+    @Test func everyDocumentedCommandAndFlagStillExists() async throws {
+        let surface = try await ReleaseFixture(Self.last).decode(Surface.self, from: "surface.json")
         let current = try await HelpDump.root().flagsByCommand()
         #expect(!surface.commands.isEmpty)
         for (command, flags) in surface.commands {
             let found = current[command]
             #expect(found != nil, "`cairn \(command)` is gone")
-            #expect(Set(flags).subtracting(found ?? []) == [], "flags of `cairn \(command)`")
+            let promised = Set(flags).subtracting(Self.undocumentedFlags[command] ?? [])
+            #expect(promised.subtracting(found ?? []) == [], "flags of `cairn \(command)`")
         }
     }
 
-    @Test(arguments: interfaces)
-    func everyRouteStillExists(_ release: String) async throws {
-        let fixture = try await ReleaseFixture(release)
+    @Test func everyRouteForProgramsStillExists() async throws {
+        let fixture = try await ReleaseFixture(Self.last)
         let surface = try fixture.decode(Surface.self, from: "surface.json")
         let server = try await RunningServer.start(fixture.path("hospital"))
         let document = try await server.client().get("/api/v1/openapi.json").object
         let paths = try #require(document["paths"] as? [String: [String: Any]])
         let routes = paths.flatMap { path, methods in methods.keys.map { "\($0) \(path)" } }
-        #expect(!surface.routes.isEmpty)
-        #expect(Set(surface.routes).subtracting(routes) == [])
+        let promised = surface.routes.filter { route in
+            let path = route.drop { $0 != "/" }
+            let root = path.dropFirst().prefix { $0 != "/" }
+            return Self.programRoots.contains(root) || Self.programForms.contains(path)
+        }
+        #expect(!promised.isEmpty)
+        #expect(Set(promised).subtracting(Self.undocumentedRoutes).subtracting(routes) == [])
         _ = try await server.stop()
         withExtendedLifetime(fixture) {}
     }

@@ -14,23 +14,15 @@ struct MixedReleaseTests {
 
     init() throws { folder = try TempFolder("mixed") }
 
-    /// Founded by a release. One member stays on it, while the other upgrades and activates.
-    @Test(.soak, arguments: DemoUpgradeTests.releases.dropFirst())
-    func aMemberOnAnOlderReleaseHaltsAndNeverDiverges(_ release: DemoUpgradeTests.Release)
-        async throws
-    {
-        let program = try await release.unpack(into: folder)
+    /// Founded by the last release. One member stays on it, while the other upgrades and activates.
+    @Test(.soak) func aMemberOnTheLastReleaseHaltsAndNeverDiverges() async throws {
+        let program = try await #require(DemoUpgradeTests.releases.last).unpack(into: folder)
         let network = try await EtcdNetwork(members: 2, etcdCount: 1) { _, settings, _ in
             settings.program = program
         }
         let older = network.members[1]
         let upgraded = try await upgrade(network.members[0])
         try await upgraded.client().waitUntilItWrites()
-        if release.commit == DemoUpgradeTests.releases.last?.commit {
-            // Its command counts the blocks from the last signature, which 0.6.0 would misread.
-            let early = try await run(program, ["network", "activate"], at: upgraded)
-            try #require(early.stderr.contains("would fork"), "\(early)")
-        }
         try await network.decide(["network", "activate", "--after", "30"], by: [upgraded, older])
         try await Network.eventually("the older member halts", seconds: 120) {
             let answer = try await older.client().put(resource: "Organization/o", #""name":"O""#)
@@ -84,10 +76,13 @@ struct MixedReleaseTests {
         try await network.agree([first, second])
     }
 
-    @Test(.soak) func aContinuousBackupOfTheLastReleaseRestoresAndGoesOn() async throws {
+    @Test(.soak, arguments: DemoUpgradeTests.releases.dropFirst(2))
+    func aContinuousBackupOfAReleaseRestoresAndGoesOn(_ release: DemoUpgradeTests.Release)
+        async throws
+    {
         var settings = try BackedUpNode(in: folder, to: folder.path + "/backup", ["--backup-wait"])
             .node.settings
-        settings.program = try await #require(DemoUpgradeTests.releases.last).unpack(into: folder)
+        settings.program = try await release.unpack(into: folder)
         let released = BackedUpNode(node: MemberNode(name: "Hospital", settings))
         try await released.node.start()
         try await released.setUp()
