@@ -16,8 +16,8 @@ enum PortalCall: String {
     case prepare = "portal.prepare"
     /// A `WireSubmitItem`, answered with the transaction's id.
     case submit = "portal.submit"
-    /// A list with the `SharedValue` of one `RecordsRequest`, new or answered. A node of 0.8.0 first
-    /// sends an empty list.
+    /// A list with the `SharedValue` of one `RecordsRequest`, new or answered. A node of 0.8.0
+    /// first sends an empty list.
     case sharedRequest = "portal.shared-request"
 
     /// Asks for the consents that connect a patient's records with their home member.

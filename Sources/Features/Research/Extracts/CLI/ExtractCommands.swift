@@ -18,8 +18,7 @@ struct ExtractCommand: AsyncParsableCommand {
             folder gets a table for each view, and a signed manifest. See docs/guides/extracts.md.
             """, examples: "--out diabetes", "9c2e --out labs --view results.json --format ndjson")
 
-    @Argument(help: ArgumentHelp("The study, if you have more than one.", valueName: "study"))
-    var study: String?
+    @Argument(help: "The study, if you have more than one.") var study: String?
     @Option(help: ArgumentHelp("A new or empty folder.", valueName: "folder")) var out: String
     @Option(
         name: .customLong("view"), parsing: .upToNextOption,
