@@ -10,14 +10,29 @@ import RecordStore
 @testable import Replication
 import Synchronization
 
-/// Members in one process, wired as `cairn serve` wires them: each has its HTTP server and listens
-/// for the others over mutual TLS. The first one orders.
+/// A network of real nodes in the test's process, one for each member.
+///
+/// The nodes are wired as in `cairn serve`: each has an HTTP server, and listens for the others
+/// over mutual TLS. The first member founds the network and orders its transactions. `with` stops
+/// all nodes afterwards, even if the body throws.
+///
+/// ```swift
+/// try await TestNetwork.with(["Hospital", "Clinic"]) { network in
+///     let doctor = try await network[0].enrol(.practitioner)
+///     try await network[0].put("Patient", "ada")
+///     #expect(try await doctor.get("/fhir/Patient/ada").status == 200)
+/// }
+/// ```
+///
+/// The suite's `.features` trait chooses the features that the nodes run. Do not sleep in a test:
+/// wait with `agree` for replication and with `eventually` for background work, and advance the
+/// nodes' shared clock with `pass`.
 struct TestNetwork: Sendable {
     private(set) var members: [TestMember] = []
     private let folder: TestFolder
     private let clock = HandClock()
 
-    /// Long enough for a machine that runs all other tests meanwhile.
+    /// The timeout for waits, long enough for a machine that is running all other tests too.
     static let patience = Duration.seconds(60)
 
     /// The members whose nodes run without `--peer-listen`, by name.
@@ -25,7 +40,7 @@ struct TestNetwork: Sendable {
 
     /// Runs `body` against a network of members with these names.
     ///
-    /// - Parameter configure: changes what each node is told.
+    /// - Parameter configure: changes each node's configuration before it starts.
     static func with(
         _ names: [String], configure: (inout NodeConfiguration) throws -> Void = { _ in },
         _ body: (TestNetwork) async throws -> Void
@@ -102,7 +117,7 @@ struct TestNetwork: Sendable {
     /// The time of all nodes, in milliseconds since 1970.
     var nowMs: UInt64 { clock.now() }
 
-    /// Moves the clock forward, and waits until the nodes have heard of each other since.
+    /// Advances the clock, and waits until the nodes have been in contact at the new time.
     func pass(days: Int64 = 0, ms: Int64 = 0) async throws {
         clock.pass(days * 86_400_000 + ms)
         try await settle(heardSinceMs: nowMs)
@@ -110,7 +125,7 @@ struct TestNetwork: Sendable {
 
     // MARK: Stopping and starting
 
-    /// Stops a member's node in good order.
+    /// Shuts down a member's node gracefully.
     func stop(_ member: TestMember) async throws { try await member.stop() }
 
     /// Starts it again on its data, at new ports. The first member's followers restart with it,
@@ -173,7 +188,7 @@ struct TestNetwork: Sendable {
         try await TestNetwork.value(what, look)
     }
 
-    /// - Parameter what: is put into words only once the time is over.
+    /// - Parameter what: describes the awaited value; evaluated only on a timeout.
     static func value<Value>(_ what: @autoclosure () -> String, _ look: () async throws -> Value?)
         async throws -> Value
     {

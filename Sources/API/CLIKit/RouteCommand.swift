@@ -2,10 +2,26 @@ package import ArgumentParser
 import ClientKit
 import FHIR
 
-/// A command that calls one route and prints the response.
+/// A `cairn` subcommand that calls one route and prints the response.
 ///
-/// It declares its help, its own arguments and the call. List it among the subcommands as
-/// `Name.command`, which adds `--server`, `--wallet` and `--json` after its own arguments.
+/// It declares its help, its own arguments and the call:
+///
+/// ```swift
+/// struct ReleaseListCommand: RouteCommand {
+///     static let configuration = CommandConfiguration(
+///         commandName: "list", abstract: "List release requests.")
+///
+///     func call() throws -> PrintedCall {
+///         try ReleaseRoutes.list.call().printing(nothing: "you have no release requests") {
+///             $0.releases.map(\.text)
+///         }
+///     }
+/// }
+/// ```
+///
+/// List it among the subcommands as `ReleaseListCommand.command`, which adds `--server`, `--wallet`
+/// and `--json` after its own arguments. For several calls, write an `AsyncParsableCommand` that
+/// uses `server.withClient`.
 package protocol RouteCommand: ParsableArguments {
     static var configuration: CommandConfiguration { get }
 

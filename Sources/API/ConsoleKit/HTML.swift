@@ -1,7 +1,22 @@
 import HTTPKit
 
-/// Builds HTML. Names are literals of this source and everything else is escaped, so that no text
-/// of a record can become markup.
+/// A builder for the console's HTML, which escapes all text and attribute values.
+///
+/// Element names, attribute names and raw markup are `StaticString`s, so text from a record cannot
+/// become markup. A `RouteHandler` gets a builder for the page's content from `page`:
+///
+/// ```swift
+/// return await page(title: "Allergies") { html in
+///     html.element("ul", [("class", "allergies")]) { html in
+///         for name in names { html.element("li", name) }
+///     }
+///     html.link("All patients", "/patients")
+/// }
+/// ```
+///
+/// Write links from the root, as above; the builder prepends the server's public path. Escaping
+/// does not check a URL's scheme, so validate a URL from a record before linking to it. For common
+/// components, use ``Form``, `table`, `tabs` and `sidePanel`.
 package struct HTML {
     private(set) var bytes: [UInt8] = []
 
@@ -72,7 +87,7 @@ package struct HTML {
         ["href", "src", "action", "formaction"].contains(attribute.description)
     }
 
-    /// The five characters that could end a text or an attribute.
+    /// Appends text, escaping the five characters that are special in HTML text and attributes.
     private static func append(escaped text: String, to bytes: inout [UInt8]) {
         for byte in text.utf8 {
             switch byte {

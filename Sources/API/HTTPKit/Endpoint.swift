@@ -2,8 +2,24 @@ package import HTTPTypes
 package import Hummingbird
 package import NodeSupport
 
-/// One route of the HTTP API: its method and path, who may call it, its OpenAPI entry and its
-/// handler. Every route is an endpoint, and the permission has no default.
+/// One operation of the HTTP API: its method and path, permission, OpenAPI entry and handler.
+///
+/// A feature lists its endpoints in ``EndpointProvider/endpoints``. Use `json` for a typed `Route`,
+/// `page` for a console page, `form` for a console form, and the initialiser for other responses,
+/// such as files.
+///
+/// ```swift
+/// package static let endpoints: [Endpoint] = [
+///     .json(
+///         ReleaseRoutes.list, name: "releases", permission: .everyone, traits: [.onRecords],
+///         summary: "Release requests made by the caller or addressed to them."
+///     ) { try await ReleaseHandler($0).list() }
+/// ]
+/// ```
+///
+/// The server checks the permission, which has no default, before it calls the handler. That
+/// decides only who may call the endpoint: access to each record is decided by the handler's
+/// `reader`. An endpoint that reads or writes health records needs ``Traits/onRecords``.
 package final class Endpoint: Sendable {
     /// Answers a request that is authenticated and permitted.
     package typealias Handler = @Sendable (RouteContext) async throws -> Response
@@ -40,15 +56,15 @@ package final class Endpoint: Sendable {
         package static let ownKeyInSession = Traits(rawValue: 1 << 10)
         /// Answered in the reader's language (docs/guides/languages.md).
         package static let translated = Traits(rawValue: 1 << 11)
-        /// The same, but only for patients and guardians: staff see other things there.
+        /// Like `translated`, but only for patients and guardians, since staff see other content.
         package static let translatedForPatients = Traits(rawValue: 1 << 12)
         /// A FHIR write that honours `X-Provenance` and `If-Unmodified-Since`.
         package static let takesWriteHeaders = Traits(rawValue: 1 << 13)
     }
 
     package let method: HTTPRequest.Method
-    /// Segments; one in braces stands for any single segment, a last one in braces with `...` for
-    /// one or several.
+    /// The path pattern. `{id}` matches any one segment, and a final placeholder with `...` matches
+    /// one or more.
     package var pattern: String { path.text }
     /// The OpenAPI `operationId`.
     package let operation: String

@@ -15,12 +15,26 @@ package struct RouteContext: Sendable {
     }
 }
 
-/// A feature's own type whose methods answer requests. One value is made for each request.
+/// A type whose methods answer a feature's HTTP requests.
 ///
-///     struct TrialHandler: RouteHandler {
-///         let context: RouteContext
-///         func list() async throws -> TrialList { try await node.trials.list(for: caller) }
+/// An ``Endpoint`` creates one value for each request, so state that outlives a request belongs in
+/// a service. A conforming struct stores only the context; the protocol provides `caller`,
+/// `reader`, `node`, `services` and `parameters`.
+///
+/// ```swift
+/// struct PatientHandler: RouteHandler {
+///     let context: RouteContext
+///
+///     /// GET /api/v1/patients/{id}/name
+///     func name() async throws -> NameResponse {
+///         let patient = try await reader.read(type: "Patient", id: call.argument(0))
+///         return NameResponse(text: try patient.parsed().displayName)
 ///     }
+/// }
+/// ```
+///
+/// Read records through `reader`, which applies the access decision and collects audit events;
+/// `records` does neither. Throw a `NodeError` to send an error response.
 package protocol RouteHandler: Sendable {
     var context: RouteContext { get }
     init(context: RouteContext) throws
@@ -45,7 +59,7 @@ extension RouteHandler {
     /// Milliseconds since 1970.
     package func clock() -> UInt64 { context.handlers.clock() }
 
-    /// Refuses a query where the route takes none.
+    /// Throws if the request has query parameters.
     package func requireNoQuery() throws { try parameters.requireOnly([]) }
 }
 

@@ -1,9 +1,30 @@
 package import LedgerCore
 
-/// The rules for one kind of transaction.
+/// The rules for one kind of ledger transaction: a contract accepts it and updates the state, or
+/// refuses it.
 ///
-/// A contract must be deterministic: no clock, no randomness, no I/O, no unsorted iteration. A
-/// released version must never change, because nodes and verifiers replay old blocks with it.
+/// Every node runs the contract on every such transaction, and all must get the same bytes. It must
+/// therefore be deterministic: no clock, randomness, I/O or unsorted iteration. Take the time from
+/// the block's `context.timeMs`. A released version must never change, because nodes and verifiers
+/// replay old blocks with it.
+///
+/// ```swift
+/// enum NoticeContract: LedgerContract {
+///     static let name = Contracts.Name(rawValue: "notice")
+///
+///     static func apply(
+///         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
+///         state: inout StateOverlay
+///     ) throws {
+///         let notice: WireNotice = try Contracts.command(transaction.intent.command)
+///         try authority.require(.role(.administrator), at: authority.member)
+///         state.set(StateKey(contract: name, authority.member.bytes), notice)
+///     }
+/// }
+/// ```
+///
+/// All members of the channel can read commands and state, so neither may contain patient data.
+/// Register a feature's contract through `ContractProvider` and in `StandardContracts`.
 package protocol LedgerContract: Sendable {
     /// The name in the intents that it takes.
     static var name: Contracts.Name { get }

@@ -1,15 +1,29 @@
 package import LedgerCore
 package import SwiftProtobuf
 
-/// State as a contract sees it: the store below, and what this block has written so far.
+/// The key-value state that a contract reads and writes: the applied ledger state, overlaid with
+/// the current block's writes.
 ///
-/// A transaction runs inside `attempt`: where the contract refuses, all it wrote is undone, so that
-/// a refused transaction leaves nothing behind.
+/// Writes stay in memory until the block is committed, and later reads in the block see them.
+/// Values are usually Protocol Buffers messages.
+///
+/// ```swift
+/// let key = StateKey.release(id)
+/// guard var entry = try state.value(key, as: WireReleaseState.self) else {
+///     throw Refusal(.unknownRelease)
+/// }
+/// entry.standing = .refused
+/// state.set(key, entry)
+/// ```
+///
+/// The ledger runs each transaction inside ``attempt(_:)``, which rolls back its writes if the
+/// contract throws. Attempts do not nest, so a contract must not start one itself. Make new keys
+/// with `StateKey(contract:_:)`, which keeps contracts from colliding.
 package struct StateOverlay {
     private let base: ([UInt8]) throws -> [UInt8]?
     private let baseMembers: () throws -> [Identifier]
     private var written: [ByteKey: Written] = [:]
-    /// What the running attempt replaced, oldest first.
+    /// The undo log of the current attempt, oldest first.
     private var undo: [(key: ByteKey, before: Written?)] = []
     let memo = BlockMemo()
     /// The contracts that this program runs.
@@ -60,7 +74,8 @@ package struct StateOverlay {
         return bytes
     }
 
-    /// The value decoded. State holds what contracts encoded; anything else is damage.
+    /// The decoded value of a key, or `nil` if there is none. Only contracts write the state, so a
+    /// value that does not decode is corrupt.
     package func value<Message: SwiftProtobuf.Message>(
         _ key: StateKey, as type: Message.Type
     ) throws -> Message? {
@@ -125,7 +140,7 @@ package struct StateOverlay {
         if key.isShared { memo.sharedChanged() }
     }
 
-    /// Runs `body`; where it throws, the entries are as before.
+    /// Runs `body`, and rolls back its writes if it throws.
     package mutating func attempt(_ body: (inout StateOverlay) throws -> Void) throws {
         undo.removeAll(keepingCapacity: true)
         do {
@@ -148,7 +163,7 @@ package struct StateOverlay {
         return refusal
     }
 
-    /// Everything written, sorted by key: what the header's digest covers.
+    /// The block's writes, sorted by key. The digest in the block header covers them.
     package var writes: [StateWrite] {
         sorted.map { StateWrite(key: $0.key, value: $0.entry.value) }
     }

@@ -10,14 +10,30 @@ import Replication
 import SearchIndex
 package import Synchronization
 
-/// Makes this node's access decisions from the current ledger state and consent terms.
+/// A node's policy decision point: decides who may do what with a record, from roles, the member's
+/// policy, consents and shares.
+///
+/// Most code does not call `decide`, which writes no audit event, but reads through a
+/// ``RecordReader``. A route handler is given one. Other code that reads on a person's behalf
+/// creates its own, and must settle the trail before any data leaves the node:
+///
+/// ```swift
+/// let request = AccessRequest(caller, purpose: .treat, workstation: "ward-3")
+/// let trail = access.trail()
+/// let reader = try access.reader(request, trail, access.records)
+/// let patient = try await reader.read(type: "Patient", id: "ada")
+/// try await trail.settle(reader.request)  // Makes the audit events durable.
+/// ```
+///
+/// A refused read is noted in the trail too, and is stored only if the trail is settled after the
+/// error. The rules are described in docs/reference/access-rules.md.
 package final class AccessControl: Sendable {
     package let rules: RuleTable
     /// The audit log.
     package let log: AccessLog
     /// The services of features; the node owns them.
     package unowned let services: FeatureServices
-    /// Lets a feature name the member that is told of a read of this member's own records.
+    /// Lets a feature choose the member that receives the audit event for a read of a local record.
     package let addressee = Mutex(Addressee())
     /// Set once, when all features are open.
     package let ruleSources = Mutex<[any AccessRuleSource]>([])
@@ -217,7 +233,7 @@ package final class AccessControl: Sendable {
 }
 
 extension AccessCaller {
-    /// Whether they treat people: clerks write records, and do not.
+    /// Whether the caller may use break-glass access: any record author but a registration clerk.
     fileprivate var mayBreakGlass: Bool {
         roles.contains { $0 != .registrationClerk && Role.recordAuthors.contains($0) }
     }

@@ -7,10 +7,22 @@ import NodeSupport
 package import RecordStore
 package import Vault
 
-/// Records as one caller sees them; all of the gateway's reads go through it.
+/// One caller's view of the records, which applies the access decision to every read and notes it
+/// for the audit log.
 ///
-/// A refused record looks absent: it gets the same response and as many audit events, and is never
-/// decrypted. Every read leaves a note in the trail.
+/// In a `RouteHandler`, use the request's `reader`. The server stores its audit events before it
+/// sends the response.
+///
+/// ```swift
+/// let stored = try await reader.read(type: "Patient", id: "ada")
+/// let name = try stored.parsed().displayName
+/// ```
+///
+/// A refused record looks absent: it gets the same error and as many audit events, and is never
+/// decrypted. Do not reveal the difference by looking it up in ``records``, which is unfiltered.
+///
+/// A reader captures the caller's roles and the member's policy when it is created, so use it for
+/// one request only. Outside a request, get one from ``AccessControl``.
 package struct RecordReader: Sendable {
     package internal(set) var request: AccessRequest
     package let records: Records
@@ -20,9 +32,9 @@ package struct RecordReader: Sendable {
     var house: PolicyEnvironment
     /// `RuleTable.changes` from before anything was read.
     let moment: Int
-    /// Whether nothing that is here can be hidden from the caller.
+    /// Whether no record at this node can be hidden from the caller.
     let seesAll: Bool
-    /// Whether something of this member's own may be hidden from some of its staff.
+    /// Whether some of this member's own records may be hidden from some of its staff.
     let mayHide: Bool
     /// Why copies are unavailable without a quorum lease; `nil` if readable, or there are none.
     let silence: NodeError?
@@ -33,9 +45,11 @@ package struct RecordReader: Sendable {
     /// Whether it serves the intake queue. Its items are `r` only because nothing has classified
     /// them yet, so a member that restricts `r` must not hide them from those who resolve them.
     package var isForQueue = false
-    /// The types that a desk handles whatever their reasons and labels.
+    /// The resource types that reception or cash desk staff may handle despite the clinical reasons
+    /// and sensitivity labels in them.
     var deskTypes: Set<String> = []
-    /// Whether it finds all patients' demographics.
+    /// Whether patients' demographics are readable without a treatment relationship, for
+    /// registration.
     var registers = false
     /// The decision steps that apply to the caller.
     var steps = AccessStep.allCases
@@ -110,7 +124,8 @@ package struct RecordReader: Sendable {
         return stored
     }
 
-    /// The versions of a resource, newest first, from below `before` on and back to `sinceMs`.
+    /// Up to `count` versions of a resource, newest first, with numbers below `before` and written
+    /// at or after `sinceMs`.
     package func history(
         type: String, id: String, count: Int, before: UInt32?, sinceMs: Int64? = nil
     ) async throws -> HistoryPage {
@@ -150,12 +165,13 @@ package struct RecordReader: Sendable {
         try await records.head(of: file, bytes: bytes)
     }
 
-    /// Refuses what the caller may not do with a record, as if there were no such record.
+    /// Throws unless the caller may perform the operation, with the error for a missing record.
     package func require(_ operation: AccessOperation, _ row: VersionRow) throws {
         _ = try require(operation, type: row.type, id: row.fhirID)
     }
 
-    /// The record behind a type and an id.
+    /// Looks up a record, checks that the caller may perform the operation, and notes the outcome
+    /// in the trail.
     func require(_ operation: AccessOperation, type: String, id: String) throws -> FoundRecord {
         guard let found = try records.index.found(type: type, fhirID: id) else {
             trail.add(AccessNote(.refusal, of: nil, nil))
@@ -201,8 +217,8 @@ package struct RecordReader: Sendable {
         return StoredVersion(row: stored.row, sidecar: sidecar, content: stored.content)
     }
 
-    /// Whether the caller may know of a version that was opened: an earlier one may say something
-    /// of another patient, or be more sensitive.
+    /// Whether the caller may see a decrypted version. An earlier version needs its own decision,
+    /// because it may concern another patient or be more sensitive.
     func isShown(
         _ stored: StoredVersion, of found: FoundRecord, to operation: AccessOperation = .read,
         by interaction: TokenScope.Interactions = .read

@@ -14,10 +14,26 @@ package import RecordStore
 package import Replication
 import Vault
 
-/// One running node: the assembly of ledger, vault, index and identity over a data directory.
+/// A member's node: the ledger, vault, search index, keys and features of one data directory.
 ///
-/// `open` recovers: the chain is the write-ahead log, and state and index are brought up to it
-/// before anything is served. `run` works until `stop`, then finishes what was accepted.
+/// A node has no HTTP server of its own. A `RouteHandler` reaches it as `node`, and a feature gets
+/// its parts in a ``NodeContext``. Its life cycle has four steps:
+///
+/// ```swift
+/// let node = try await CairnNode.open(
+///     NodeConfiguration(directory: DataDirectory(path)), features: StandardFeatures.all,
+///     clock: WallClock.nowMs)
+/// async let running: Void = node.run()
+/// // Serve requests.
+/// node.stop()
+/// try await running
+/// try node.close()
+/// ```
+///
+/// `open` locks the directory, founds a network if there is none, and recovers from a crash: the
+/// chain is the write-ahead log, from which the state and the index catch up before anything is
+/// served. Writes complete only while `run` is running. After `stop`, `run` finishes the accepted
+/// writes and returns; only then call `close`.
 package final class CairnNode: Sendable {
     package let configuration: NodeConfiguration
     package let identity: NodeIdentity
@@ -32,15 +48,15 @@ package final class CairnNode: Sendable {
     package let timestamps: Timestamps
     /// This node as a witness of other logs.
     package let witness: Witness
-    /// Members and nodes.
+    /// The directory of the network's members and their nodes.
     package let peers: PeerDirectory
-    /// This node's blocks, for other nodes.
+    /// Serves this node's blocks to other nodes.
     package let feed: BlockFeed
     /// Whether this ledger may be older than what other members hold.
     package let restored: RestoredLedger
     /// The invitations that this node has issued.
     package let invitations: Invitations
-    /// Ordering on etcd, once the ledger says so, and the other nodes' addresses.
+    /// Ordering through etcd, if the ledger enables it, and the other nodes' addresses.
     package let consortium: Consortium
     /// Whether this node is the primary or a replica; `nil` if no feature provides roles.
     package let role: (any NodeRole)?
@@ -50,20 +66,20 @@ package final class CairnNode: Sendable {
     package let orphans: OrphanCollector
     /// Maintains the fragments at the storage backends.
     package let upkeep: StorageUpkeep
-    /// Who may do what with whose records.
+    /// Makes access decisions and keeps the audit log.
     package let access: AccessControl
     /// The features that this node was opened with, and their services.
     package let features: [any Feature.Type]
     package let services = FeatureServices()
-    /// In the order in which they see a block.
+    /// The block observers, in the order in which they are notified.
     let observers: [any BlockObserver]
-    /// Request signatures that were used.
+    /// Rejects a request signature that was already used.
     package let replays: ReplayGuard
     /// Keys that are replaced while the node runs.
     package let secrets: NodeSecrets
     /// Whether this start founded the network.
     package let isNew: Bool
-    /// Blocks that were applied again after a crash.
+    /// The number of blocks that were replayed at startup.
     package let recoveredBlocks: Int
     private let lock: DataDirectoryLock
     let vault: Vault
@@ -259,7 +275,7 @@ package final class CairnNode: Sendable {
     /// The usage history of each passkey that was used at this node.
     package var passkeys: PasskeyTable { engine.passkeys }
 
-    /// Takes nothing more; `run` ends when all that was accepted is done.
+    /// Stops accepting transactions. `run` returns once the accepted ones are complete.
     package func stop() {
         role?.stop()
         for ledger in ledgers.channels + [main] { ledger.engine.stop() }
@@ -275,7 +291,7 @@ package final class CairnNode: Sendable {
         lock.release()
     }
 
-    /// Snapshots of the ledger, for nodes that begin with one.
+    /// Exports ledger snapshots, from which a new node can start.
     package var snapshots: SnapshotExport {
         SnapshotExport(directory: configuration.directory, finality: finality)
     }

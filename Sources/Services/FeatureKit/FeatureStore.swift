@@ -2,17 +2,27 @@ import FoundationEssentials
 package import LedgerCore
 import NodeSupport
 
-/// A feature's state that is neither patient data nor on the ledger: values named by identifiers,
-/// each in a file that is encrypted under the member's storage root key.
+/// A durable key-value store for a feature's state that is neither patient data nor on the ledger,
+/// such as settings and cursors.
 ///
-///     extension GovernanceFeature: StoreOwner {
-///         package static let stores = [Roster.declaration]  // StoreDeclaration("roster")
-///     }
-///     let entries = try FeatureStore<Entry>(Roster.declaration, context)
+/// Each value is a file, named by an `Identifier` and encrypted under the member's storage root
+/// key. Declare the store in a `StoreOwner` feature, and open it in `NodeFeature.open`:
+///
+/// ```swift
+/// extension WardFeature: StoreOwner {  // Also listed in its `extensionPoints`.
+///     static let counters = StoreDeclaration("ward-counters")
+///     package static let stores = [counters]
+/// }
+///
+/// let store = try FeatureStore<Int>(WardFeature.counters, context)
+/// try store.update(id) { count in count = (count ?? 0) + 1 }
+/// ```
 ///
 /// The declaration is all that `cairn verify`, backups and replicas need. A file that is lost, or
 /// does not decrypt or decode, throws `NodeError.damaged` and is never taken for an absent value.
 /// All calls block, and changes are durable when they return.
+///
+/// Erasing a patient does not reach these files, so keep patient data in a ``PatientRecordStore``.
 package struct FeatureStore<Value>: Sendable {
     private let folder: StoreFolder
     private let encode: @Sendable (Value) throws -> [UInt8]
@@ -39,8 +49,8 @@ package struct FeatureStore<Value>: Sendable {
         self.decode = decode
     }
 
-    /// Differs after every change, also after one that a replica got from its primary. Whatever is
-    /// computed from the values and kept in memory is valid for the revision that was read before.
+    /// Changes with every write, including one replicated from the primary. To cache something
+    /// computed from the values, read the revision first and use it as the cache key.
     package var revision: UInt64 { folder.revision }
 
     /// The names of all values, sorted.
@@ -89,7 +99,7 @@ extension FeatureStore where Value: Codable & Sendable {
         try self.init(declaration, in: context.services[FeatureStores.self])
     }
 
-    /// The same without a node.
+    /// Opens a store of JSON values without a node.
     package init(_ declaration: StoreDeclaration, in stores: FeatureStores) throws {
         self.init(try stores.folder(declaration)) {
             try canonicalJSON($0)
@@ -100,7 +110,7 @@ extension FeatureStore where Value: Codable & Sendable {
 }
 
 extension FeatureStore where Value == [UInt8] {
-    /// Opens a store whose values are kept as they are.
+    /// Opens a store of raw bytes.
     package init(bytes declaration: StoreDeclaration, _ context: NodeContext) throws {
         try self.init(declaration, context, encode: { $0 }, decode: { $0 })
     }

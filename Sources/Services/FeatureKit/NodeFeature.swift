@@ -13,11 +13,24 @@ package protocol NodeFeature: Feature {
     static func open(_ context: NodeContext) async throws
 }
 
-/// What a feature builds its services from.
+/// The parts of a node from which a feature builds its services in ``NodeFeature/open(_:)``.
+///
+/// Add each service to ``services`` with the extension points that it conforms to:
+///
+/// ```swift
+/// package static func open(_ context: NodeContext) {
+///     let service = WardService(access: context.access, clock: context.clock)
+///     context.services.add(service, as: (any BackgroundWorker).self)
+/// }
+/// ```
+///
+/// The node has recovered but is not running yet, so leave ledger writes to requests or a
+/// ``BackgroundWorker``. Only the services of earlier features exist, and looking up a missing one
+/// traps. Read the time from ``clock``, which tests control.
 package struct NodeContext: Sendable {
     package let configuration: NodeConfiguration
     package let identity: NodeIdentity
-    /// Makes the readers through which a caller's requests must go.
+    /// Creates the `RecordReader`s that reads on a caller's behalf must use.
     package let access: AccessControl
     /// Records without an access decision, for the node's own work.
     package let records: Records
@@ -39,11 +52,11 @@ extension BackgroundWorker {
     package func prepare(_ environment: WorkerEnvironment) {}
 }
 
-/// How a running node reaches others.
+/// The connections that a background worker can use.
 package struct WorkerEnvironment: Sendable {
     /// Witnesses, mail servers and receivers of notifications; `nil` if nothing goes out.
     package let outside: OutsideTransport?
-    /// Ordering on etcd, where the ledger says so.
+    /// Ordering through etcd, if the ledger enables it.
     package let consortium: Consortium
     /// Whether records may be served: a restored node has to catch up first.
     package let servesRecords: @Sendable () -> Bool
@@ -72,7 +85,7 @@ package protocol HealthSource: Sendable {
     var healthWarnings: [String] { get }
 }
 
-/// A service that lets other members hold something of this member's records.
+/// A service that gives other members copies of this member's records, or data from them.
 package protocol RecordHolderSource: Sendable {
     /// Those members, each with a word for what it holds, such as "copies".
     func holders(of rows: [VersionRow]) throws -> [(has: String, member: Identifier)]

@@ -10,7 +10,7 @@ import SearchIndex
 
 /// A value that a feature keeps about a patient, in a ``PatientRecordStore``.
 package protocol PatientRecordValue: Codable, Sendable {
-    /// Tells its store from all others, such as "peer-message". It is stored, so it never changes.
+    /// The unique name of its store, such as "peer-message". It is stored, so it must never change.
     static var kind: String { get }
     /// Its name, patient and search keys.
     var filing: PatientFiling { get }
@@ -22,9 +22,9 @@ package struct PatientFiling: Sendable {
     package var name: String
     /// The record id of the Patient under whom it is filed, and with whom it is erased.
     package var patient: Identifier?
-    /// Further records, of any member, with each of which it is erased.
+    /// Other records, of any member. Erasing any of them also erases this value.
     package var sources: [Identifier]
-    /// What `all(withKey:)` finds it by.
+    /// The search keys for `all(withKey:)`.
     package var keys: [String]
     /// Decides its key scope, and whether a share that names the record includes it.
     package var sensitivity: Choice<Sensitivity>
@@ -41,12 +41,28 @@ package struct PatientFiling: Sendable {
     }
 }
 
-/// A feature's values about patients, each a vault record filed under its patient. Erasure, backup,
-/// verification and replicas hold for them as for any record.
+/// A store for a feature's patient data that `/fhir` must not serve, such as drafts and messages.
 ///
-/// No general route serves, lists, counts or proves them, and only a share that names one carries
-/// it. The feature decides who reads a value, and writes the audit event. The node is the author,
-/// so the ledger shows no person. Reads work at replicas; writes need the primary and the ledger.
+/// Each value is an encrypted record filed under its patient, so erasure, backup, verification and
+/// replication cover it like any other record.
+///
+/// ```swift
+/// struct Draft: PatientRecordValue {
+///     static let kind = "draft"
+///     let id, text: String
+///     let patient: Identifier  // The Patient's record id.
+///     var filing: PatientFiling { PatientFiling(name: id, patient: patient) }
+/// }
+///
+/// let drafts = PatientRecordStore<Draft>(context)
+/// try await drafts.put(Draft(id: "d1", text: "Call back on Monday.", patient: patient))
+/// let text = try await drafts.get("d1")?.value.text
+/// ```
+///
+/// The store makes no access decision: the feature must decide who reads a value, and write the
+/// audit event. No general route serves, lists, counts or proves these records, and a share
+/// includes one only if it names it. The node is their author, so the ledger shows no person. Reads
+/// work at replicas; writes need the primary and the ledger.
 package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
     /// A value with the newest version of its record.
     package struct Entry: Sendable {
@@ -255,7 +271,7 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
     }
 }
 
-/// The state of a store's migration from the folder of an earlier release.
+/// The state of a store's migration from a legacy folder.
 enum MigrationState: Sendable {
     case running, failing, done
 

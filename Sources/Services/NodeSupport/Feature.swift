@@ -1,9 +1,25 @@
 import Synchronization
 
-/// A feature: an enum without cases that is listed once in the composition root.
+/// A part of the product, such as release requests, that plugs into a node through extension
+/// points.
 ///
-/// It takes part in an extension point by conforming to that point's protocol, such as
-/// `NodeFeature`, `EndpointProvider` or `CommandProvider`, and listing it in `extensionPoints`.
+/// A feature is an enum without cases, listed once in `StandardFeatures.all`. An extension point is
+/// a protocol, such as `NodeFeature` for services, `EndpointProvider` for routes or
+/// `CommandProvider` for commands. Conform to it and also list it in ``extensionPoints``, because a
+/// conformance that is not listed is ignored.
+///
+/// ```swift
+/// package enum WardFeature: NodeFeature {
+///     package static let extensionPoints: [Any.Type] = [(any NodeFeature.Type).self]
+///
+///     package static func open(_ context: NodeContext) {
+///         context.services.add(WardService(access: context.access))
+///     }
+/// }
+/// ```
+///
+/// Keep state in services, not in static properties: one process may run several nodes. See
+/// docs/design/features.md for the other steps of adding a feature.
 package protocol Feature: Sendable {
     /// The extension points that it conforms to, each as `(any Point.Type).self`.
     ///

@@ -1,8 +1,19 @@
 package import FHIR
 
-/// Why a node did not do what it was asked: one stable code, what happened, what to do next.
+/// An error that a node reports to its caller: a stable code, what happened, and what to do next.
 ///
-/// Texts name elements, limits and ids of the request, never content.
+/// ```swift
+/// guard let id = Digest(hex: text) else {
+///     throw NodeError(.notFound, "invalid release id", hint: "expected 64 hexadecimal digits")
+/// }
+/// ```
+///
+/// When a handler throws one, the code determines the HTTP status. The body is an OperationOutcome
+/// on FHIR routes, and a JSON error object on the other API routes. Match on ``code``, never on the
+/// text.
+///
+/// The message and hint may name elements, limits and ids of the request. They must never contain
+/// record content or keys.
 package struct NodeError: Error, Sendable {
     package let code: Code
     package let message: String
@@ -59,7 +70,8 @@ package struct NodeError: Error, Sendable {
         return error
     }
 
-    /// How long a read of several records skips unreadable ones: each may take 30 seconds.
+    /// How long a read of several records keeps skipping unreadable ones. It is limited because
+    /// each failure may take 30 seconds.
     private static let unreadFor = Duration.seconds(10)
 
     /// Whether a read of several records may skip this one, which is damaged or unreachable.

@@ -1,5 +1,18 @@
-/// A route of the JSON API with the types of its bodies. The server's endpoint, its OpenAPI entry
-/// and the command line's request are all made from one such value.
+/// The method, path and body types of one operation of the JSON API.
+///
+/// The server's endpoint, its OpenAPI entry and the client's request are all made from the same
+/// route, so the compiler checks that they agree. Use ``NoBody`` for an absent request or response
+/// body.
+///
+/// ```swift
+/// static let list = Route<NoBody, ReleaseList>(.get, "/api/v1/releases")
+/// static let prepare = Route<WantedFile, StoredTerms>(.post, "/api/v1/releases")
+/// ```
+///
+/// Serve a route with `Endpoint.json`, and build a request with `call`, as in
+/// `ReleaseRoutes.prepare.call(body: wanted)`. URLs are logged, so put patient data in the body.
+/// The OpenAPI schemas are derived from the types: make their enums `CaseIterable`, and a type with
+/// custom coding `APIDescribed`.
 package struct Route<Input: Codable & Sendable, Output: Codable & Sendable>: Sendable {
     package let method: RouteMethod
     /// The path, with placeholders in braces: `/api/v1/trials/{id}`.

@@ -1,16 +1,36 @@
 import LedgerCore
 import Localization
 
-/// A form of the console. `forms.js` submits it with the session's CSRF token.
+/// A console form: its title, its ``Field``s and the path to which it is posted.
+///
+/// Register the GET and POST routes with `Endpoint.form`, and answer both from one method of a
+/// `RouteHandler`:
+///
+/// ```swift
+/// let form = Form(
+///     "Rename the ward", action: "/ward/name",
+///     fields: [Field("name", "New name", isRequired: true)], cancel: "/ward")
+/// return try await answer(form: form) { values in
+///     guard let name = values["name"], !takenNames.contains(name) else {
+///         throw FormError("name", "Another ward has this name.")
+///     }
+///     try await wards.rename(to: name)
+///     return .saved(next: "/ward")
+/// }
+/// ```
+///
+/// The closure runs only for a POST whose values are valid for their fields. Invalid values, or a
+/// `FormError`, show the form again with what was typed. In the browser, `forms.js` submits the
+/// form with the session's CSRF token.
 package struct Form {
     package var title: String
     /// The path to which it is posted.
     package var action: String
     package var fields: [Field]
     package var button: String
-    /// Where localized("Cancel") leads; `nil` for no such link.
+    /// The target of the Cancel link; `nil` for no link.
     package var cancel: String?
-    /// What stands between the title and the fields, such as the patient's name.
+    /// Content between the title and the fields, such as the patient's name.
     package var introduction: PageSection?
 
     package init(
@@ -32,7 +52,7 @@ package struct Form {
         }
     }
 
-    /// The same with a layout of the caller's, which is given the function that writes a field.
+    /// Writes the form with a custom layout. `layout` is given a function that writes one field.
     package func write(
         _ html: inout HTML, draft: FormValues?, errors: [FormError],
         layout: (inout HTML, @escaping (Field, inout HTML) -> Void) -> Void
@@ -64,7 +84,7 @@ package struct Form {
 }
 
 extension HTML {
-    /// A form of a single button, with values that it passes on.
+    /// A button that posts `values` as hidden fields.
     package mutating func postButton(
         _ label: String, action: String, values: KeyValuePairs<String, String> = [:],
         isPrimary: Bool = false

@@ -1,10 +1,17 @@
-/// Builds a JSON object with members in order. As FHIR requires, `nil` and empty members are left
-/// out; ``JSONValue/keeping(_:)`` keeps one.
+/// A JSON object under construction, such as a FHIR resource, whose members keep their order.
+///
+/// As FHIR requires, members that are `nil` or an empty string, array or object are left out, so
+/// optional elements need no `if`. ``JSONValue/keeping(_:)`` keeps an empty one.
 ///
 /// ```swift
-/// JSONObject(["resourceType": "Patient", "active": true, "gender": nil]).bytes
-/// // {"resourceType":"Patient","active":true}
+/// var patient = JSONObject(["resourceType": "Patient", "active": true, "gender": nil])
+/// patient.add("name", [JSONObject(["family": "Okafor"])])
+/// let body = patient.bytes
+/// // {"resourceType":"Patient","active":true,"name":[{"family":"Okafor"}]}
 /// ```
+///
+/// `add` does not check for a duplicate name; use the subscript to replace a member. To read JSON,
+/// use ``JSONView``, and to change a parsed object, ``JSONView/setting(_:)``.
 package struct JSONObject: JSONWritable, Equatable {
     /// The members, in the order in which they are written.
     package private(set) var members: [(name: String, value: JSONValue)]

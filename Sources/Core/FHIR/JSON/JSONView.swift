@@ -1,4 +1,22 @@
-/// One value of a document: a reference to it and an index into its tape. Cheap to copy.
+/// A read-only view of one value in a parsed JSON document, such as a FHIR resource or one of its
+/// elements.
+///
+/// Accessors do not throw. A missing member or a value of another kind gives `nil` or an empty
+/// sequence.
+///
+/// ```swift
+/// let text = #"{"resourceType":"Patient","name":[{"family":"Okafor"}]}"#
+/// let patient = try JSONDocument(parsing: text).root
+/// let type = patient["resourceType"]?.string  // "Patient"
+/// let families = patient["name"]?.elements.compactMap { $0["family"]?.string }  // ["Okafor"]
+/// ```
+///
+/// A view is a reference to the document and an index, so it is cheap to copy and keeps the whole
+/// document in memory. Looking up a member scans the object. Numbers keep their digits, since
+/// precision is significant in FHIR.
+///
+/// For FHIR data types, use `reference`, `codings`, `quantity` and `period`. To write JSON, use
+/// ``JSONObject``.
 package struct JSONView: Sendable {
     /// The document that the value is part of.
     package let document: JSONDocument
@@ -14,7 +32,7 @@ package struct JSONView: Sendable {
     /// The kind of value.
     package var kind: JSONKind { node.kind }
 
-    /// Where the value stands in `document.bytes`; a string with its quotation marks.
+    /// The value's byte range in `document.bytes`, including a string's quotation marks.
     package var range: Range<Int> {
         let node = self.node
         return Int(node.start)..<Int(node.end)
@@ -158,6 +176,6 @@ extension JSONNode {
         UnsafeBufferPointer(rebasing: source[Int(start) + 1..<Int(end) - 1])
     }
 
-    /// Whether a string's text can be so many bytes long.
+    /// Whether the unescaped string could have this length in bytes.
     fileprivate func mayHave(_ length: Int) -> Bool { Int(end &- start) &- 2 == length || escaped }
 }

@@ -6,13 +6,24 @@ package import NodeSupport
 package import Replication
 package import Vault
 
-/// Reads and writes single encrypted records. Bundles, uploads and signed intents have types of
-/// their own, which build on it.
+/// A node's record store: reads, searches and writes versioned, encrypted FHIR resources.
 ///
-/// Its reads make no access decision and write no audit event: a request uses a `RecordReader`.
+/// Its reads make no access decision and write no audit event, so use them only for the node's own
+/// work. To read for a caller, use a `RecordReader`.
 ///
-/// Writes return when they are durable in chain and vault and visible in state and index. Every
-/// failure is a `NodeError`.
+/// ```swift
+/// let body = JSONObject(["resourceType": "Patient", "id": "ada", "active": true]).bytes
+/// _ = try await records.update(
+///     type: "Patient", id: "ada", body: body, WriteRequest(caller: caller))
+/// let patient = try await records.read(type: "Patient", id: "ada").parsed()
+/// ```
+///
+/// When writing for a request, pass its reader to the `WriteRequest`; without one, no existing
+/// record is hidden from the writer. A write returns once it is durable in the vault and the chain
+/// and visible in the state and the index, or, at an offline node, once it is in the outbox.
+/// Failures are thrown as `NodeError`.
+///
+/// Bundles, uploads and signed intents have types of their own, which build on this one.
 package final class Records: Sendable {
     package let committer: Committer
     package let index: RecordIndex
@@ -27,10 +38,10 @@ package final class Records: Sendable {
     package let files: FileLimits
     let uploadTable: UploadTable
 
-    /// Which codes say that data are sensitive.
+    /// Maps clinical codes to sensitivity classes.
     package let sensitivity: SensitivityTable
 
-    /// Writes of one resource go one after another.
+    /// Serialises writes to the same resource.
     package let turns = KeyedMutex()
 
     /// Most planning attempts for a write. Writes to one resource are serialised, so conflicts come
@@ -56,7 +67,7 @@ package final class Records: Sendable {
         reservationKeys.skip(LostWrites(lost: index.lost, reader: reader, member: committer.member))
     }
 
-    /// The queue of records that are about to get their patient.
+    /// The queue of records that are waiting to be filed under a patient.
     package var unfiled: UnfiledRecords { committer.indexer.grown.unfiled }
 
     /// Grows with every indexed block and, at a node with an outbox, with every pending write. For
@@ -105,7 +116,8 @@ package final class Records: Sendable {
         return try await open(row)
     }
 
-    /// The versions of a resource, newest first, from below `before` on and back to `sinceMs`.
+    /// Up to `count` versions of a resource, newest first, with numbers below `before` and written
+    /// at or after `sinceMs`.
     package func history(
         type: String, id: String, count: Int, before: UInt32? = nil, sinceMs: Int64? = nil
     ) async throws -> HistoryPage {
@@ -136,7 +148,7 @@ package final class Records: Sendable {
             versions: versions, total: rows.count, nextCursor: next.map { String($0) })
     }
 
-    /// A page of what matches.
+    /// One page of the records that match a query.
     package func search(_ query: SearchQuery) async throws -> SearchPage {
         let page = try index.page([query.indexQuery], in: RecordIndex.everything)
         return SearchPage(
@@ -146,7 +158,7 @@ package final class Records: Sendable {
         )
     }
 
-    /// Opens what a search found, without what was erased since the index was asked.
+    /// Decrypts search results, skipping records that were erased after the index was queried.
     package func open(
         _ rows: [VersionRow], isDecided: Bool = false, room: ResponseMemoryBudget? = nil
     ) async throws -> [StoredVersion] {
@@ -160,7 +172,7 @@ package final class Records: Sendable {
         return versions
     }
 
-    /// The row of a version by its text form.
+    /// The index row of a version, given its number as text.
     package func row(_ current: VersionRow, version: String) throws -> VersionRow {
         guard let number = UInt32(version), String(number) == version,
             let row = try index.version(record: current.record, number)
@@ -233,7 +245,8 @@ package final class Records: Sendable {
         return try await vault.open(row.locator)
     }
 
-    /// Refuses to read a copy that is not shared any more, as far as this node can know.
+    /// Throws if a copy's share has ended, or if that cannot be ruled out because the quorum lease
+    /// has expired.
     package func requireShared(_ sidecar: Sidecar, isDecided: Bool, inForce: Set<Digest> = [])
         throws
     {
@@ -261,7 +274,7 @@ extension NodeError {
     }
 }
 
-/// A version as the vault gave it back.
+/// A decrypted version of a record, with its index row and metadata.
 package struct StoredVersion: Sendable {
     package let row: VersionRow
     package let sidecar: Sidecar
@@ -313,7 +326,7 @@ package struct SearchPage: Sendable {
 
 }
 
-/// One line of a history; a deletion has no content.
+/// One version in a record's history; a deletion has no content.
 package struct HistoryEntry: Sendable {
     package let row: VersionRow
     package var stored: StoredVersion?

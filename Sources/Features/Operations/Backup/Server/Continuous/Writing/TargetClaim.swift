@@ -2,7 +2,8 @@ import CairnKit
 import FoundationEssentials
 import Glibc
 
-/// How far the owner of a target has come.
+/// The state of a backup target, as its owner last wrote it: the history, the latest heartbeat and
+/// the last commit.
 struct TargetState: Sendable {
     let history: BackupHistory
     let heartbeat: (series: UInt64, beat: Heartbeat)?
@@ -10,12 +11,12 @@ struct TargetState: Sendable {
 
     init(_ history: BackupHistory) async throws {
         self.history = history
-        // In this order, so that the log has all that the heartbeat tells of.
+        // Read the heartbeat first, so that the log contains every commit that it reports.
         heartbeat = try await history.heartbeat()
         lastCommit = try await history.lastCommit()
     }
 
-    /// Changes whenever the owner does anything.
+    /// Changes whenever the owner starts a series, writes a heartbeat or commits.
     var fingerprint: String {
         "\(history.marks.newestSeries ?? 0) \(heartbeat?.beat.timeMs ?? 0) "
             + (lastCommit?.name ?? "")
@@ -25,7 +26,7 @@ struct TargetState: Sendable {
         heartbeat?.beat.isStopped == true && heartbeat?.series == history.marks.newestSeries
     }
 
-    /// The last commit that the heartbeat knows of, if the log ends before it.
+    /// The position of the last commit that the heartbeat reports, if the log lacks it.
     var missingTail: LogPosition? {
         guard let (series, beat) = heartbeat, beat.reached > 0 else { return nil }
         let known = LogPosition(series: series, number: beat.reached - 1)
@@ -41,7 +42,7 @@ final class TargetClaim: Sendable {
     private struct Memory: Codable {
         struct Series: Codable {
             var begun: UInt64?
-            /// Noted before it is begun, in case of a crash.
+            /// Saved before the series starts, so that it is recognised after a crash.
             var next: UInt64?
         }
 
@@ -81,10 +82,11 @@ final class TargetClaim: Sendable {
     private let identity: NodeIdentity
     /// The ledger's height at the start.
     private let height: UInt64
-    /// Only for the first series, so that two copies cannot take a target from each other for ever.
+    /// Whether to take over the target from its owner. Cleared after the first series, so that two
+    /// copies cannot keep taking it from each other.
     private let takesOver: Atomic<Bool>
     private let hasBegun = Atomic(false)
-    /// The fingerprint of an owner who stayed silent.
+    /// The target's fingerprint when its owner was found to be inactive, to avoid waiting twice.
     private let silent = Mutex<String?>(nil)
 
     init(_ location: BackupLocation, _ node: CairnNode, takesOver: Bool) {
@@ -95,7 +97,8 @@ final class TargetClaim: Sendable {
         height = node.engine.heads.height
     }
 
-    /// This machine and directory.
+    /// Identifies this copy of the data directory: a hash of the host name and the inode of the
+    /// genesis file.
     var place: String {
         var host = [CChar](repeating: 0, count: 256)
         var status = stat()
@@ -112,7 +115,7 @@ final class TargetClaim: Sendable {
         try memory.write(in: draft)
     }
 
-    /// Lets a directory treat a target as a new one.
+    /// Deletes a data directory's record of the series that it wrote to a target.
     static func forget(_ location: BackupLocation, in directory: DataDirectory) throws {
         var memory = try Memory(directory)
         memory.targets[location.identity] = nil
@@ -153,7 +156,8 @@ final class TargetClaim: Sendable {
         return (state, isOwn)
     }
 
-    /// For a node that is starting. A target that hangs or fails does not hold it up.
+    /// Checks at startup that no other copy of this node uses the target. A target that hangs or
+    /// fails does not prevent the start.
     ///
     /// - Throws: `InUse`.
     func requireNoOtherOwner(_ willWait: @escaping @Sendable () -> Void) async throws {
