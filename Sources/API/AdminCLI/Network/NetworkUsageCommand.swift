@@ -88,16 +88,9 @@ enum UsageOutput {
             "ledgerBytesPercent", "recordBytes",
         ]
         let rows = report.items("months").map { row in
-            [textCell(row.text("name"))] + columns.map { row.text($0) }
+            [CSVText.field(row.text("name"), .label)] + columns.map { row.text($0) }
         }
         return ([["name"] + columns] + rows).map { $0.joined(separator: ",") }
-    }
-
-    /// Spreadsheets read a formula or a number even between quotes, but not after an apostrophe.
-    static func textCell(_ text: String) -> String {
-        let quoted = text.utf8.flatMap { $0 == UInt8(ascii: "\"") ? [$0, $0] : [$0] }
-        let prefix = text.first?.isLetter == true ? "" : "'"
-        return "\"\(prefix)\(String(decoding: quoted, as: UTF8.self))\""
     }
 }
 

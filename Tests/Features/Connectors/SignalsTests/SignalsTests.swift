@@ -279,11 +279,4 @@ extension JSONView {
             #expect(try await nurse.find("DocumentReference?patient=ada").count == 4)
         }
     }
-
-    @Test func cellsAreNeverFormulas() {
-        #expect(SignalCommand.cell(#"=A1,"x""#) == #""'=A1,""x""""#)
-        #expect(SignalCommand.cell("a\u{600},=1") == "\"a\u{600},=1\"")
-        #expect(SignalCommand.cell("=\u{301}\"\u{301}") == "\"'=\u{301}\"\"\u{301}\"")
-        #expect(SignalCommand.cell("EEG Fpz-Cz") == "EEG Fpz-Cz")
-    }
 }

@@ -36,15 +36,6 @@ struct SignalCommand: ParsableCommand {
         var duration: String?
     }
 
-    /// A text of the file as a CSV cell, which no spreadsheet takes for a formula.
-    static func cell(_ text: String) -> String {
-        // By bytes: a combining mark makes another Character of a comma or a quote.
-        let text = text.utf8.first.map { "=+-@".utf8.contains($0) } == true ? "'" + text : text
-        guard text.utf8.contains(where: { "\",;".utf8.contains($0) }) else { return text }
-        let doubled = text.utf8.flatMap { $0 == UInt8(ascii: "\"") ? [$0, $0] : [$0] }
-        return "\"" + String(decoding: doubled, as: UTF8.self) + "\""
-    }
-
     struct Show: RouteCommand {
         static let configuration = CommandConfiguration(
             "signal show", "Show a recording's start, length and channels.",
@@ -86,7 +77,7 @@ struct SignalCommand: ParsableCommand {
             return call.printing { window in
                 var lines = ["channel,unit,seconds,min,max"]
                 for trace in window.channels ?? [] {
-                    let name = cell(trace.label ?? "") + "," + cell(trace.unit ?? "")
+                    let name = CSVText.field(trace.label) + "," + CSVText.field(trace.unit)
                     let values = zip(trace.value ?? trace.min ?? [], trace.value ?? trace.max ?? [])
                     for (time, (low, high)) in zip(trace.time ?? [], values) {
                         lines.append("\(name),\(time.text),\(low.text),\(high.text)")
@@ -116,7 +107,7 @@ struct SignalCommand: ParsableCommand {
                 }
                 return ["onset,duration,text"]
                     + (list.annotations ?? []).map {
-                        "\($0.onset.text),\($0.duration?.text ?? ""),\(cell($0.text ?? ""))"
+                        "\($0.onset.text),\($0.duration?.text ?? ""),\(CSVText.field($0.text))"
                     }
             }
         }

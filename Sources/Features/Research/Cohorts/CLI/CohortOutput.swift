@@ -55,9 +55,10 @@ extension CohortResult {
             -> String
         {
             let cells: [[String]] = [
-                [kind], labels.map(Self.textCell), numbers(bin?.from, bin?.to), counts,
+                [kind], labels.map { CSVText.field($0, .label) },
+                numbers(bin?.from, bin?.to), counts,
                 numbers(mean?.value, mean?.interval.low, mean?.interval.high),
-                [Self.textCell(missing.joined(separator: ", "))],
+                [CSVText.field(missing.joined(separator: ", "), .label)],
             ]
             return cells.joined().joined(separator: ",")
         }
@@ -73,13 +74,5 @@ extension CohortResult {
             lines.append(row("bin", noLabels, bin, counts, nil))
         }
         return lines
-    }
-
-    /// A spreadsheet would read a region as a formula, or the age band 10-19 as a date, but not
-    /// after an apostrophe.
-    private static func textCell(_ text: String) -> String {
-        guard let first = text.first else { return "" }
-        let quoted = text.replacing(/"/.matchingSemantics(.unicodeScalar), with: "\"\"")
-        return "\"" + (first.isLetter ? "" : "'") + quoted + "\""
     }
 }

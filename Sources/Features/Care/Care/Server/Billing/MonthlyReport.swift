@@ -159,13 +159,11 @@ struct MonthlyReport {
             headers: [.contentDisposition: #"attachment; filename="report-\#(month).csv""#])
     }
 
-    /// Spreadsheets read a formula or a number even between quotes, but not after an apostrophe.
-    /// Some also split at semicolons and tabs.
+    /// Without semicolons and tabs, at which some spreadsheets split even between quotes.
     private static func field(_ text: String?) -> String {
-        guard let text, let first = text.unicodeScalars.first else { return "" }
-        let parts = text.unicodeScalars.map { scalar -> String in
-            scalar == "\"" ? "\"\"" : scalar == ";" ? "," : scalar.value < 0x20 ? " " : "\(scalar)"
+        let parts = text?.unicodeScalars.map { scalar -> String in
+            scalar == ";" ? "," : scalar.value < 0x20 ? " " : "\(scalar)"
         }
-        return "\"\(first.properties.isAlphabetic ? "" : "'")\(parts.joined())\""
+        return CSVText.field(parts?.joined(), .label)
     }
 }

@@ -82,19 +82,12 @@ extension PortalHandler {
     func refusalFile() async throws -> Response {
         try requireNoQuery()
         let rows = try await rows(node.recordsRequests.ungranted(), showsText: false)
-        let lines = [ReportRow.csvColumns] + rows.map { $0.csvCells.map(Self.csvField) }
+        let fields = rows.map { row in row.csvCells.map { CSVText.field($0, .quoted) } }
+        let lines = [ReportRow.csvColumns] + fields
         return Response.bytes(
             Array(lines.map { $0.joined(separator: ",") + "\r\n" }.joined().utf8),
             mediaType: "text/csv; charset=utf-8",
             headers: [.contentDisposition: #"attachment; filename="access-requests.csv""#])
-    }
-
-    /// Spreadsheets read a formula even between quotes, but not after an apostrophe.
-    private static func csvField(_ text: String?) -> String {
-        guard let text, let first = text.unicodeScalars.first else { return "" }
-        let isPlain = first.properties.isAlphabetic || ("0"..."9").contains(first)
-        let quoted = text.utf8.flatMap { $0 == UInt8(ascii: "\"") ? [$0, $0] : [$0] }
-        return "\"\(isPlain ? "" : "'")\(String(decoding: quoted, as: UTF8.self))\""
     }
 
     private func rows(_ all: [RecordsRequest.Kept], showsText: Bool) async throws -> [ReportRow] {
