@@ -5,7 +5,3 @@
 static inline int cairn_gzip_begin(z_stream *stream, int level) {
     return deflateInit2(stream, level, Z_DEFLATED, MAX_WBITS + 16, 8, Z_DEFAULT_STRATEGY);
 }
-
-static inline int cairn_gunzip_begin(z_stream *stream) {
-    return inflateInit2(stream, MAX_WBITS + 16);
-}

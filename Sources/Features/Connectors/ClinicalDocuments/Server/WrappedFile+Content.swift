@@ -1,4 +1,3 @@
-import CZlib
 import CairnKit
 import ClinicalDocumentsParser
 import NIOCore
@@ -51,37 +50,12 @@ extension WrappedFile {
             if let type = Self.archives[compression] { return (bytes, type) }
             // Senders mix up DF, ZL and GZ.
             guard
-                let plain = (try? Gzip.decompress(bytes, limitBytes: limitBytes))
-                    ?? Self.inflated(bytes, MAX_WBITS, limitBytes)
-                    ?? Self.inflated(bytes, -MAX_WBITS, limitBytes)
+                let plain = Inflate.content(of: bytes[...], .gzip, limitBytes: limitBytes)
+                    ?? Inflate.content(of: bytes[...], .zlib, limitBytes: limitBytes)
+                    ?? Inflate.content(of: bytes[...], .raw, limitBytes: limitBytes)
             else { return nil }
             bytes = plain
         }
         return (bytes, Self.signatures.first { bytes.starts(with: $0.value) }?.key ?? mediaType)
-    }
-
-    private static func inflated(_ bytes: [UInt8], _ windowBits: Int32, _ limitBytes: Int)
-        -> [UInt8]?
-    {
-        var stream = z_stream()
-        var input = bytes
-        var status = Z_OK
-        // zlib keeps the address of its stream. Pages that it does not write take no memory.
-        let output = withUnsafeMutablePointer(to: &stream) { stream in
-            [UInt8](unsafeUninitializedCapacity: limitBytes) { output, count in
-                let size = Int32(MemoryLayout<z_stream>.size)
-                guard inflateInit2_(stream, windowBits, ZLIB_VERSION, size) == Z_OK else { return }
-                defer { inflateEnd(stream) }
-                input.withUnsafeMutableBufferPointer {
-                    stream.pointee.next_in = $0.baseAddress
-                    stream.pointee.avail_in = uInt($0.count)
-                    stream.pointee.next_out = output.baseAddress
-                    stream.pointee.avail_out = uInt(limitBytes)
-                    status = inflate(stream, Z_FINISH)
-                }
-                count = Int(stream.pointee.total_out)
-            }
-        }
-        return status == Z_STREAM_END ? output : nil
     }
 }

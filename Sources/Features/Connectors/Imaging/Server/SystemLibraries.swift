@@ -1,4 +1,3 @@
-import CZlib
 import CairnKit
 import FoundationEssentials
 import Glibc
@@ -30,29 +29,7 @@ struct SystemLibraries: DICOMEnvironment {
     }
 
     func inflate(_ bytes: ArraySlice<UInt8>, limitBytes: Int) -> [UInt8]? {
-        // zlib keeps the address of its stream, so that must not move.
-        let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
-        stream.initialize(to: z_stream())
-        defer { stream.deallocate() }
-        let size = Int32(MemoryLayout<z_stream>.size)
-        guard inflateInit2_(stream, -MAX_WBITS, ZLIB_VERSION, size) == Z_OK else { return nil }
-        defer { inflateEnd(stream) }
-        var output = [UInt8]()
-        var piece = [UInt8](repeating: 0, count: 1 << 16)
-        return bytes.withUnsafeBufferPointer { input in
-            stream.pointee.next_in = UnsafeMutablePointer(mutating: input.baseAddress)
-            stream.pointee.avail_in = uInt(input.count)
-            var status = Z_OK
-            while status == Z_OK, output.count <= limitBytes {
-                status = piece.withUnsafeMutableBufferPointer {
-                    stream.pointee.next_out = $0.baseAddress
-                    stream.pointee.avail_out = uInt($0.count)
-                    return CZlib.inflate(stream, Z_NO_FLUSH)
-                }
-                output += piece.dropLast(Int(stream.pointee.avail_out))
-            }
-            return status == Z_STREAM_END && output.count <= limitBytes ? output : nil
-        }
+        Inflate.content(of: bytes, .raw, limitBytes: limitBytes)
     }
 
     /// A byte that is no character of the encoding becomes U+FFFD.

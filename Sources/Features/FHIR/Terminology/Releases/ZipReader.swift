@@ -7,7 +7,6 @@ struct ZipReader {
     private let archive: ReleaseFile
     private let data: Data
 
-    private static let pieceBytes = 256 * 1_024
     /// In a 32-bit field: the value is in a Zip64 field.
     private static let overflow = 0xffff_ffff
 
@@ -90,27 +89,8 @@ struct ZipReader {
     private func inflated(_ input: ReleaseFile.Bytes, _ visit: (ReleaseFile.Bytes) throws -> Bool)
         throws -> Bool
     {
-        // zlib keeps the stream's address.
-        let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
-        let output = UnsafeMutablePointer<UInt8>.allocate(capacity: Self.pieceBytes)
-        stream.initialize(to: z_stream())
-        defer {
-            inflateEnd(stream)
-            stream.deallocate()
-            output.deallocate()
-        }
-        var status = inflateInit2_(
-            stream, -MAX_WBITS, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size))
-        stream.pointee.next_in = .init(mutating: input.bindMemory(to: UInt8.self).baseAddress)
-        stream.pointee.avail_in = uInt(clamping: input.count)
-        while status == Z_OK {
-            stream.pointee.next_out = output
-            stream.pointee.avail_out = uInt(Self.pieceBytes)
-            status = inflate(stream, Z_NO_FLUSH)
-            let count = Self.pieceBytes - Int(stream.pointee.avail_out)
-            guard try visit(.init(start: output, count: count)) else { return false }
-        }
-        guard status == Z_STREAM_END else { throw damaged }
-        return true
+        let ending = try Inflate.pieces(of: input, .raw, visit)
+        guard ending == .complete || ending == .stopped else { throw damaged }
+        return ending == .complete
     }
 }

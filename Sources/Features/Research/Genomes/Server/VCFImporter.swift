@@ -1,4 +1,3 @@
-import CZlib
 import CairnKit
 
 /// VCF files for `cairn load`. All staff can read the import queue, so nothing here sends a file
@@ -11,29 +10,10 @@ extension GenomeService: Importer {
     }
 
     func recognises(_ head: [UInt8]) -> Bool {
-        (VCFFile.isCompressed(head) ? Self.start(ofGzip: head) : head)
-            .trimmingPrefix([0xef, 0xbb, 0xbf]).starts(with: "##fileformat=VCF".utf8)
-    }
-
-    /// The first bytes of a stream that is cut off, which `Gzip` refuses.
-    private static func start(ofGzip head: [UInt8]) -> [UInt8] {
-        var stream = z_stream()
-        var input = head
-        var output = [UInt8](repeating: 0, count: 32)
-        withUnsafeMutablePointer(to: &stream) { stream in
-            guard cairn_gunzip_begin(stream) == Z_OK else { return }
-            defer { inflateEnd(stream) }
-            input.withUnsafeMutableBufferPointer { input in
-                output.withUnsafeMutableBufferPointer { output in
-                    stream.pointee.next_in = input.baseAddress
-                    stream.pointee.avail_in = uInt(input.count)
-                    stream.pointee.next_out = output.baseAddress
-                    stream.pointee.avail_out = uInt(output.count)
-                    _ = inflate(stream, Z_NO_FLUSH)
-                }
-            }
-        }
-        return output
+        let text =
+            VCFFile.isCompressed(head)
+            ? Inflate.start(of: head[...], .gzip, limitBytes: 32).output : head
+        return text.trimmingPrefix([0xef, 0xbb, 0xbf]).starts(with: "##fileformat=VCF".utf8)
     }
 
     /// The intake keeps the file as it came, so `Genome.read` must refuse several samples.
