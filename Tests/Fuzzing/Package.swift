@@ -109,7 +109,7 @@ let package = Package(
             path: "Features/Connectors/DocumentExchange/Parser"),
         .target(name: "CFeatureFiles", path: sources + "System/CFeatureFiles"),
         shared(
-            "HL7v2Parser", ["CFeatureFiles", "CivilTime", "FHIR", "LedgerCore"],
+            "HL7v2Parser", ["CFeatureFiles", "CivilTime", "FHIR", "FHIRXML", "LedgerCore"],
             path: "Features/Connectors/HL7v2/Parser"),
         shared("ImagingParser", ["FHIR"], path: "Features/Connectors/Imaging/Parser"),
         shared("SignalsParser", ["FHIR"], path: "Features/Connectors/Signals/Parser"),

@@ -1,5 +1,4 @@
 import CairnKit
-import Glibc
 import SpreadsheetsParser
 
 /// The character set of a text file, which only Unicode files show by themselves.
@@ -20,7 +19,7 @@ enum Charset {
     /// - Parameter name: as iconv knows it. It does not apply to a Unicode file.
     static func utf8(_ file: [UInt8], from name: String?) throws(RegisterError) -> [UInt8] {
         guard !isUnicode(file) else { return SavedText.utf8(file) }
-        if let name, let text = convert(file, from: name) { return text }
+        if let name, let text = Iconv.utf8(file, from: name) { return text }
         if name == nil, firstDoubt(in: file) == nil { return SavedText.utf8(windows1252: file) }
         throw RegisterError(
             name.map { "\"\($0)\" is not the file's character set" }
@@ -37,7 +36,7 @@ enum Charset {
         let before = file[..<at].suffix(sampleBytes).reversed().prefix { $0 >= 0x40 }.count
         let word = Array(file[(at - before)...].prefix(2 * sampleBytes).prefix { $0 >= 0x40 })
         return usual.compactMap { name in
-            convert(word, from: name).map {
+            Iconv.utf8(word, from: name).map {
                 (name, "\(name) (\(String(decoding: $0, as: UTF8.self)))")
             }
         }
@@ -55,25 +54,5 @@ enum Charset {
             if file[at] == apostrophe || file[at] == dash { return next.first ?? 0 > 0x60 }
             return !shared.contains(file[at]) || next.count { $0 > 127 } == 2
         }
-    }
-
-    private static func convert(_ bytes: [UInt8], from name: String) -> [UInt8]? {
-        guard !name.contains("/"), let converter = iconv_open("UTF-8", name),
-            Int(bitPattern: converter) != -1
-        else { return nil }
-        defer { iconv_close(converter) }
-        var input = bytes
-        var output = [UInt8](repeating: 0, count: 3 * bytes.count)
-        var left = input.count
-        var room = output.count
-        input.withUnsafeMutableBytes { input in
-            output.withUnsafeMutableBytes { output in
-                var source = input.baseAddress?.assumingMemoryBound(to: CChar.self)
-                var target = output.baseAddress?.assumingMemoryBound(to: CChar.self)
-                iconv(converter, &source, &left, &target, &room)
-                iconv(converter, nil, nil, &target, &room)
-            }
-        }
-        return left == 0 ? output.dropLast(room) : nil
     }
 }

@@ -1,5 +1,5 @@
 import FHIR
-import Glibc
+import FHIRXML
 
 /// The character sets of HL7 table 0211 that Cairn reads, and the code pages of Windows.
 enum Charset: Sendable, Equatable {
@@ -100,25 +100,10 @@ enum Charset: Sendable, Equatable {
 
     /// Control codes count as missing: they show that a text is in a code page of Windows.
     private static func upperHalf(_ name: String) -> [Unicode.Scalar?]? {
-        guard let converter = iconv_open("WCHAR_T", name), Int(bitPattern: converter) != -1 else {
-            return nil
-        }
-        defer { iconv_close(converter) }
-        return (UInt8(0x80)...0xFF).map { byte in
-            var input = CChar(bitPattern: byte)
-            var code = UInt32(0)
-            var left = 1
-            var room = 4
-            withUnsafeMutablePointer(to: &input) { input in
-                withUnsafeMutableBytes(of: &code) { output in
-                    var source = Optional(input)
-                    var target = output.baseAddress?.assumingMemoryBound(to: CChar.self)
-                    iconv(converter, &source, &left, &target, &room)
-                    // Code page 1255 holds a letter back, in case a vowel point follows.
-                    iconv(converter, nil, nil, &target, &room)
-                }
-            }
-            return code < 0xA0 ? nil : Unicode.Scalar(code)
+        guard Iconv.utf8([0x20], from: name) != nil else { return nil }
+        return (UInt8(0x80)...0xFF).map { byte -> Unicode.Scalar? in
+            let text = String(decoding: Iconv.utf8([byte], from: name) ?? [], as: UTF8.self)
+            return text.unicodeScalars.first { $0.value >= 0xA0 }
         }
     }
 

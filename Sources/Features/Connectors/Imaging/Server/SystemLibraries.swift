@@ -1,6 +1,5 @@
 import CairnKit
 import FoundationEssentials
-import Glibc
 import ImagingParser
 
 /// DCMTK's data dictionary, zlib and glibc's iconv, for the DICOM reader.
@@ -34,29 +33,7 @@ struct SystemLibraries: DICOMEnvironment {
 
     /// A byte that is no character of the encoding becomes U+FFFD.
     func decode(_ bytes: [UInt8], encoding: String) -> String? {
-        guard let converter = iconv_open("UTF-8", encoding), Int(bitPattern: converter) != -1 else {
-            return nil
-        }
-        defer { iconv_close(converter) }
-        var input = bytes.map { CChar(bitPattern: $0) }
-        var output = [CChar](repeating: 0, count: 4 * bytes.count)
-        var left = input.count
-        var room = output.count
-        input.withUnsafeMutableBufferPointer { input in
-            output.withUnsafeMutableBufferPointer { output in
-                while left > 0, room > 0 {
-                    var source = input.baseAddress?.advanced(by: input.count - left)
-                    var target = output.baseAddress?.advanced(by: output.count - room)
-                    guard iconv(converter, &source, &left, &target, &room) == -1, room > 0 else {
-                        continue
-                    }
-                    output[output.count - room] = -1
-                    left = left - 1
-                    room = room - 1
-                }
-            }
-        }
-        return String(decoding: output.dropLast(room).map(UInt8.init(bitPattern:)), as: UTF8.self)
+        Iconv.utf8(bytes, from: encoding, isLossy: true).map { String(decoding: $0, as: UTF8.self) }
     }
 }
 
