@@ -41,7 +41,7 @@ final class DemoNetwork {
     }
 
     var processes: [(member: DemoMember, id: Int, arguments: [String])] {
-        nodes.map { ($0.member, Int($0.process.id), arguments($0.member)) }
+        nodes.map { ($0.member, $0.process.id, arguments($0.member)) }
     }
 
     var etcdServers: [DemoEtcdServer] {

@@ -1,4 +1,3 @@
-import CSandbox
 import Glibc
 import NIOPosix
 
@@ -81,32 +80,11 @@ package enum ChildProcess {
     }
 
     private static func spawn(_ command: [String], _ streams: [MemoryFile]) throws -> pid_t {
-        var files = posix_spawn_file_actions_t()
-        posix_spawn_file_actions_init(&files)
-        defer { posix_spawn_file_actions_destroy(&files) }
-        for (number, stream) in zip(Int32(0)..., streams) {
-            posix_spawn_file_actions_adddup2(&files, stream.descriptor, number)
+        let (id, code) = Spawn.confined.start(command, environment: environment) { files in
+            for (number, stream) in zip(Int32(0)..., streams) {
+                posix_spawn_file_actions_adddup2(&files, stream.descriptor, number)
+            }
         }
-        guard GNUExtensions.addCloseFrom?(&files, 3) == 0 else { throw Failure.crashed }
-
-        // The node blocks and ignores signals that the child must get.
-        var attributes = posix_spawnattr_t()
-        posix_spawnattr_init(&attributes)
-        defer { posix_spawnattr_destroy(&attributes) }
-        var signals = sigset_t()
-        sigemptyset(&signals)
-        posix_spawnattr_setsigmask(&attributes, &signals)
-        sigfillset(&signals)
-        posix_spawnattr_setsigdefault(&attributes, &signals)
-        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
-
-        let arguments = command.map { strdup($0) }
-        let environment = Self.environment.map { strdup($0) }
-        let readable = Sandbox.readable.map { strdup($0) }
-        defer { for text in arguments + environment + readable { free(text) } }
-        var id: pid_t = 0
-        let code = cairn_spawn_confined(
-            &id, &files, &attributes, arguments + [nil], environment + [nil], readable + [nil])
         guard code == 0 else { throw code == ENOENT ? Failure.notInstalled : Failure.crashed }
         return id
     }

@@ -13,6 +13,7 @@ package final class LocalProcess: Sendable {
         var spawnError: CInt = 0
         /// Set when the child is reaped. From then on its id may be another process's.
         var status: CInt?
+        var isTerminating = false
     }
 
     private let state = Mutex(State())
@@ -28,16 +29,25 @@ package final class LocalProcess: Sendable {
     /// - Parameters:
     ///   - command: The program's path and its arguments.
     ///   - log: The file that receives its output and errors; it is emptied first.
-    package init(_ command: [String], environment: [String: String], log: String) throws {
+    ///   - sharesGroup: Whether it stays in this process's group instead, and ends only when it or
+    ///     the group gets a signal. Otherwise Ctrl-C does not reach it, so that the parent chooses
+    ///     the stopping order.
+    package init(
+        _ command: [String], environment: [String: String], log: String, sharesGroup: Bool = false
+    ) throws {
         self.log = log
-        guard let setpriv = Self.find("setpriv") else {
-            throw LocalProcessError(
-                "setpriv is not on the PATH", hint: "install util-linux, which provides it")
-        }
+        let whole = try sharesGroup ? command : [Self.setpriv(), "--pdeathsig", "KILL"] + command
+        let spawn: Spawn = sharesGroup ? .sameGroup : .ownGroup
+        let variables = environment.map { "\($0)=\($1)" }
         let spawned = DispatchSemaphore(value: 0)
         Thread.detachNewThread { [self] in
-            let (id, error) = Self.spawn(
-                [setpriv, "--pdeathsig", "KILL"] + command, environment: environment, log: log)
+            let (id, error) = spawn.start(whole, environment: variables) { files in
+                posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
+                // Private: the output can contain an invitation or a login link.
+                let flags = O_WRONLY | O_CREAT | O_TRUNC | O_APPEND
+                posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, log, flags, 0o600)
+                posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO)
+            }
             state.withLock { $0 = State(id: id, spawnError: error, status: error == 0 ? nil : -1) }
             spawned.signal()
             if error == 0 { reap(id) }
@@ -46,48 +56,21 @@ package final class LocalProcess: Sendable {
         let error = state.withLock { $0.spawnError }
         guard error == 0 else {
             throw LocalProcessError(
-                "cannot run \(command.first ?? setpriv): \(String(cString: strerror(error)))",
+                "cannot run \(command.first ?? whole[0]): \(String(cString: strerror(error)))",
                 hint: "check that \(log) is writable")
         }
+    }
+
+    private static func setpriv() throws -> String {
+        if let path = find("setpriv") { return path }
+        throw LocalProcessError(
+            "setpriv is not on the PATH", hint: "install util-linux, which provides it")
     }
 
     /// The path of a program on the `PATH`.
     package static func find(_ name: String) -> String? {
         (ProcessInfo.processInfo.environment["PATH"] ?? "/usr/local/bin:/usr/bin:/bin")
             .split(separator: ":").map { "\($0)/\(name)" }.first { access($0, X_OK) == 0 }
-    }
-
-    private static func spawn(
-        _ command: [String], environment: [String: String], log: String
-    ) -> (id: pid_t, error: CInt) {
-        var files = posix_spawn_file_actions_t()
-        posix_spawn_file_actions_init(&files)
-        defer { posix_spawn_file_actions_destroy(&files) }
-        posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
-        let flags = O_WRONLY | O_CREAT | O_TRUNC | O_APPEND
-        posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, log, flags, 0o600)
-        posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO)
-        guard GNUExtensions.addCloseFrom?(&files, 3) == 0 else { return (0, ENOSYS) }
-
-        var attributes = posix_spawnattr_t()
-        posix_spawnattr_init(&attributes)
-        defer { posix_spawnattr_destroy(&attributes) }
-        var signals = sigset_t()
-        sigemptyset(&signals)
-        posix_spawnattr_setsigmask(&attributes, &signals)
-        for number in [SIGINT, SIGTERM, SIGPIPE] { sigaddset(&signals, number) }
-        posix_spawnattr_setsigdefault(&attributes, &signals)
-        // A group of its own keeps Ctrl-C from the child, so the parent chooses the stopping order.
-        let options = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP
-        posix_spawnattr_setflags(&attributes, Int16(options))
-
-        let argv = command.map { strdup($0) }
-        let variables = environment.map { strdup("\($0)=\($1)") }
-        defer { for text in argv + variables { free(text) } }
-        var id: pid_t = 0
-        let error = posix_spawn(
-            &id, command[0], &files, &attributes, argv + [nil], variables + [nil])
-        return (id, error)
     }
 
     /// Reaps under the lock, so that ``signal(_:)`` never reaches a reused process id.
@@ -105,30 +88,37 @@ package final class LocalProcess: Sendable {
     package var id: Int { Int(state.withLock { $0.id }) }
 
     /// Whether it has not ended; a paused process is running.
-    package var isRunning: Bool { state.withLock { $0.status == nil } }
+    package var isRunning: Bool { status == nil }
+
+    /// The status from `waitpid`; `nil` while it runs.
+    package var status: CInt? { state.withLock { $0.status } }
 
     /// How it ended, such as "exit code 2" or "signal 9"; `nil` while it runs.
     package var ending: String? {
-        state.withLock { $0.status }.map {
+        status.map {
             $0 & 0x7f == 0 ? "exit code \($0 >> 8 & 0xff)" : "signal \($0 & 0x7f)"
         }
     }
 
+    /// Everything that the child has written.
+    package var output: String {
+        String(decoding: FileManager.default.contents(atPath: log) ?? Data(), as: UTF8.self)
+    }
+
     /// The complete lines that the child has written.
     package var lines: [String] {
-        String(decoding: FileManager.default.contents(atPath: log) ?? Data(), as: UTF8.self)
-            .split(separator: "\n", omittingEmptySubsequences: false).dropLast().map(String.init)
+        output.split(separator: "\n", omittingEmptySubsequences: false).dropLast().map(String.init)
     }
 
     /// Waits for the first output line that matches; `nil` if the child ends or time runs out.
     package func line(
-        within limit: Duration, where matches: (String) -> Bool
+        within limit: Duration?, where matches: (String) -> Bool
     ) async throws -> String? {
-        let deadline = ContinuousClock.now + limit
+        let deadline = limit.map { ContinuousClock.now + $0 }
         while true {
             let wasRunning = isRunning
             if let line = lines.first(where: matches) { return line }
-            guard wasRunning, ContinuousClock.now < deadline else { return nil }
+            guard wasRunning, deadline.map({ ContinuousClock.now < $0 }) ?? true else { return nil }
             try await Task.sleep(for: .milliseconds(Self.pollMs))
         }
     }
@@ -138,14 +128,28 @@ package final class LocalProcess: Sendable {
         state.withLock { if $0.status == nil { _ = Glibc.kill($0.id, number) } }
     }
 
+    /// Asks the child to shut down, unless it was asked before.
+    package func terminate() {
+        let wasAsked = state.withLock { state in
+            defer { state.isTerminating = true }
+            return state.isTerminating
+        }
+        if !wasAsked { signal(SIGTERM) }
+    }
+
     /// Asks the child to shut down and blocks until it has, so it also works in a cancelled task.
-    package func stop() { end(by: SIGTERM) }
+    package func stop() {
+        terminate()
+        waitForEnd()
+    }
 
     /// Kills the child and blocks until it is gone.
-    package func kill() { end(by: SIGKILL) }
+    package func kill() {
+        signal(SIGKILL)
+        waitForEnd()
+    }
 
-    private func end(by number: CInt) {
-        signal(number)
+    private func waitForEnd() {
         signal(SIGCONT)
         let deadline = ContinuousClock.now + .seconds(Self.stopSeconds)
         while isRunning {
