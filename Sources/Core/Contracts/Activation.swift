@@ -1,4 +1,4 @@
-package import LedgerCore
+import LedgerCore
 
 /// Commands of the members contract, from its version 2 on, that begin, pause and resume contracts
 /// (docs/design/ledger.md).
