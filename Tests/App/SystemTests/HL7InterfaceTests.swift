@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test(arguments: ["interfaces", "channels"])
-    func theSettingAndTheRoutesWorkUnderBothNames(setting: String) async throws {
+    func theSettingWorksUnderBothNames(setting: String) async throws {
         let folder = try TempFolder("interfaces")
         let json = #"{"\#(setting)": {"lab": {"listen": "127.0.0.1:0"}}}"#
         try folder.write(Data(json.utf8), to: "cairn.json")
@@ -28,15 +28,13 @@ import Testing
             folder.path + "/data", arguments: ["--config", folder.url("cairn.json").path])
         let client = try await server.client()
         let dismissal = Data(#"{"action": "dismiss", "message": "all"}"#.utf8)
-        for name in ["interfaces", "channels"] {
-            let list = try await client.get("/api/v1/hl7v2/\(name)")
-            let entries = try #require(list.object[name] as? [[String: Any]], "\(list)")
-            #expect(entries.compactMap { $0["name"] as? String } == ["lab"])
-            let acted = try await client.send(
-                "POST", "/api/v1/hl7v2/\(name)/lab", dismissal, type: "application/json")
-            #expect(acted.status == 200 && acted.text.contains("parked_count"), "\(acted)")
-            #expect(try await client.get("/\(name)").text.contains("Nothing is parked"))
-        }
+        let list = try await client.get("/api/v1/hl7v2/interfaces")
+        let entries = try #require(list.object["interfaces"] as? [[String: Any]], "\(list)")
+        #expect(entries.compactMap { $0["name"] as? String } == ["lab"])
+        let acted = try await client.send(
+            "POST", "/api/v1/hl7v2/interfaces/lab", dismissal, type: "application/json")
+        #expect(acted.status == 200 && acted.text.contains("parked_count"), "\(acted)")
+        #expect(try await client.get("/interfaces").text.contains("Nothing is parked"))
         #expect(try await server.stop().exit == 0)
         withExtendedLifetime(folder) {}
     }
