@@ -170,11 +170,14 @@ struct TestNetwork: Sendable {
 
     // MARK: Waiting
 
-    /// Waits until every running node has the newest block that any has now.
+    /// Waits until every running node has the newest block that any has now. A removed member gets
+    /// no block after its removal.
     func agree() async throws {
         let height = running.map(\.node.engine.head.tip.height).max() ?? 0
         try await eventually("the nodes agree") {
-            running.allSatisfy { $0.node.engine.head.tip.height >= height }
+            running.map(\.node.engine).allSatisfy {
+                $0.head.tip.height >= height || $0.departure != nil
+            }
         }
     }
 

@@ -317,8 +317,10 @@ struct OutboxTests {
             #expect(final.header("Cairn-Final") == "true" && final.header("Cairn-Ledger") == nil)
             for target in targets { #expect(try await person.get(target).status == 200) }
 
-            let replica = try ReplicaDraft(
-                of: network[0].directory, at: DataDirectory(folder.path + "/other"))
+            let replica = try await network.value("the node's address is in etcd") {
+                try? ReplicaDraft(
+                    of: network[0].directory, at: DataDirectory(folder.path + "/other"))
+            }
             var command = WireMembersCommand()
             command.addNode.node = replica.description
             try await person.stamp("members", Wire.encode(command), version: 3)

@@ -247,5 +247,6 @@ package final class Consortium: Sendable {
         guard let url, !published.contains(where: { $0 == (engine.node, url) })
         else { return }
         try await client.transact(then: [.put("\(folder)\(engine.node)", Array(url.utf8))])
+        peers.learn([(engine.node, url)])
     }
 }
