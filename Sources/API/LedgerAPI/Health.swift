@@ -45,6 +45,9 @@ extension LedgerHandler {
         if let held = node.engine.held {
             return ready("ready\nreads only: \(held.message)" + warnings)
         }
+        if let wait = node.main.outage?.wait {
+            return ready("ready\nnot ordering: \(withoutOrdering); \(wait.message)" + warnings)
+        }
         if let status = node.consortium.status { return readyz(status) }
         guard let status = node.follower?.status else { return ready("ready" + warnings) }
         if node.engine.isWaitingForSpace {

@@ -33,6 +33,7 @@ struct OptionSetting: Sendable {
         OptionSetting("sealByX25519", \.partners.sealByX25519),
         OptionSetting("emergencyJournal", \.partners.emergencyJournal),
         OptionSetting("offlineWrites", \.partners.offlineWrites),
+        OptionSetting("orderAlone", \.partners.orderAlone),
         OptionSetting("witnesses", \.outside.witness),
         OptionSetting("witnessLogs", \.outside.witnessLog),
         OptionSetting("timestampAuthority", \.outside.timestampAuthority),

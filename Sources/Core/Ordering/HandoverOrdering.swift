@@ -5,6 +5,7 @@ package final class HandoverOrdering: OrderingService {
     private let local: LocalOrdering
     private let followed: FollowedOrdering
     private let isHandedOver = Atomic(false)
+    private let pause = Watched((isOn: false, isClosed: false))
 
     package init(from local: LocalOrdering, to followed: FollowedOrdering) {
         self.local = local
@@ -14,10 +15,20 @@ package final class HandoverOrdering: OrderingService {
     private var current: any OrderingService { decidesElsewhere ? followed : local }
 
     package var decidesElsewhere: Bool { isHandedOver.load(ordering: .acquiring) }
-    package var isConnected: Bool { current.isConnected }
+    package var isConnected: Bool { !isPaused && current.isConnected }
     package var status: OrderingStatus { current.status }
 
+    /// While it is set, the service counts as unreachable and cuts no batch, not even an empty one.
+    /// Set it before the consumer starts.
+    package var isPaused: Bool {
+        get { pause.withLock { $0.isOn } }
+        set { pause.change { $0.isOn = newValue } }
+    }
+
+    package func waitWhilePaused() async { await pause.wait { $0.isOn && !$0.isClosed } }
+
     package func submit(_ bytes: [UInt8], from source: [UInt8]) async throws(OrderingError) {
+        guard !isPaused else { throw .unreachable }
         do throws(OrderingError) {
             return try local.submit(bytes, from: source)
         } catch {
@@ -26,7 +37,7 @@ package final class HandoverOrdering: OrderingService {
         try await followed.submit(bytes, from: source)
     }
 
-    package func next() async -> OrderedBatch? { await current.next() }
+    package func next() async -> OrderedBatch? { isPaused ? nil : await current.next() }
 
     package func takeForgotten() -> [[UInt8]] { current.takeForgotten() }
 
@@ -40,6 +51,7 @@ package final class HandoverOrdering: OrderingService {
     }
 
     package func close() {
+        pause.change { $0.isClosed = true }
         local.close()
         followed.close()
     }

@@ -25,6 +25,8 @@ package protocol OrderingService: Sendable {
     func close()
     /// Another service orders from a height on. The consumer calls it between two batches.
     func handOver(at height: UInt64)
+    /// Returns once the service may deliver, or is closed. The consumer calls it before `next`.
+    func waitWhilePaused() async
 
     /// Delivers, once, the next batch of those that this node ordered and has lost in a restore.
     func replay(_ batch: OrderedBatch)
@@ -32,5 +34,6 @@ package protocol OrderingService: Sendable {
 
 extension OrderingService {
     package func handOver(at height: UInt64) {}
+    package func waitWhilePaused() async {}
     package func replay(_ batch: OrderedBatch) {}
 }

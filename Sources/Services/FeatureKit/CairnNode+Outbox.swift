@@ -21,7 +21,7 @@ extension CairnNode {
     }
 
     private func needsOutbox() throws -> Bool {
-        try engine.ordering.decidesElsewhere && !outbox.hasReplicas()
+        try (engine.ordering.decidesElsewhere || main.outage?.wait != nil) && !outbox.hasReplicas()
     }
 
     /// Sends the outbox, if it is in use, until it is cancelled.

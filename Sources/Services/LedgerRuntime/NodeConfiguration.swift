@@ -25,6 +25,8 @@ package struct NodeConfiguration: Sendable {
     /// Whether keyrings sent to nodes with the same setting are encrypted with X25519 alone, for
     /// networks whose keys must be in devices that support nothing newer.
     package var sealsByX25519 = false
+    /// Whether an ordering node orders although no member confirms that it was not replaced.
+    package var ordersAlone = false
     /// A directory on another disk for break-glass journals, in case the node's own is full.
     package var emergencyJournal: String?
     /// Timestamps from outside; `nil` for none.

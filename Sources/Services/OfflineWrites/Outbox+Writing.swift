@@ -37,8 +37,12 @@ extension Outbox: WriteQueue {
             defer { turn.end() }
             let status = status
             if let problem = engine.halted ?? engine.held { throw problem }
-            guard transactions.allSatisfy(Deferrals.admits), engine.ordering.decidesElsewhere,
-                status.isEnabled, status.problem == nil
+            // A node that orders needs its outbox only until the writes of its wait are sent.
+            let isNeeded =
+                engine.ordering.decidesElsewhere || status.offlineSinceMs != nil
+                || status.waiting + status.held > 0
+            guard transactions.allSatisfy(Deferrals.admits), isNeeded, status.isEnabled,
+                status.problem == nil
             else {
                 if !entries.isEmpty, status.offlineSinceMs != nil, let problem = status.problem {
                     throw problem

@@ -45,7 +45,7 @@ struct SlowLinkTests {
     func aNodeReachesEtcdThroughAnyPeerAndTakesPartInARecovery() async throws {
         var relay: Relay?
         let network = try await EtcdNetwork(etcdCount: 1) { index, settings, _ in
-            if index == 1 { settings.arguments.append("--slow-link") }
+            if index == 1 { settings.arguments += ["--slow-link", "--no-offline-writes"] }
             guard index == 2 else { return }
             let link = try Relay(to: settings.peerPort)
             settings.arguments += ["--peer-url", "https://127.0.0.1:\(link.port)"]

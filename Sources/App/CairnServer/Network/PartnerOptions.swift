@@ -33,6 +33,13 @@ package struct PartnerOptions: ParsableArguments {
             """)
     var offlineWrites: Bool?
 
+    @Flag(
+        help: """
+            Order without having heard from the other members, if they are gone for good. Should \
+            they have replaced this node, the writes that it orders are lost.
+            """)
+    var orderAlone = false
+
     /// - Throws: `CommandFailure` with status 2.
     func urls() throws -> [HTTPURL] {
         try partner.map {
@@ -47,6 +54,7 @@ package struct PartnerOptions: ParsableArguments {
 
     func apply(to configuration: inout NodeConfiguration) {
         configuration.sealsByX25519 = sealByX25519
+        configuration.ordersAlone = orderAlone
         configuration.emergencyJournal = emergencyJournal
     }
 }

@@ -42,6 +42,7 @@ extension ChannelLedger {
 
     private func play(_ transport: PeerTransport?) async throws {
         if engine.isLeader {
+            try await outage?.endOfWait()
             // The founder's engine orders by itself.
             if engine.replacement != nil { try await consortium.orderAsSuccessor() }
             return try await rest()

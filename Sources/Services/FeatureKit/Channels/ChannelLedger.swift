@@ -91,7 +91,9 @@ package final class ChannelLedger: Sendable {
         outage =
             parent != nil
             ? nil
-            : OrdererOutage(consortium, follower: leaderFollower, finality: finality, clock: clock)
+            : OrdererOutage(
+                consortium, follower: leaderFollower, finality: finality,
+                ordersAlone: configuration.ordersAlone, clock: clock)
         if let problem = restored.problem { engine.hold(because: problem) }
         CheckpointFile(directory, finality).load()
     }

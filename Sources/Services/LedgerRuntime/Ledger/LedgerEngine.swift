@@ -268,6 +268,7 @@ package final class LedgerEngine: Sendable {
     /// With local ordering, a batch is cut on demand from everything queued; batches ordered
     /// elsewhere are prepared ahead.
     private func nextBatch() async throws -> PreparedBatch? {
+        await ordering.waitWhilePaused()
         let height = heads.height + 1
         if !ordering.decidesElsewhere,
             try replacement != nil || Consensus.etcd(state.overlay, ordering: height) != nil

@@ -16,7 +16,9 @@ package final class OrdererOutage: Sendable {
     private let clock: @Sendable () -> UInt64
     /// The newest proposal for each successor.
     private let known = Mutex<[Identifier: ReplacementProposal]>([:])
-    private let hasStarted = Atomic(false)
+    /// The members that have answered since the start; `nil` once this node may order.
+    private let heard = Watched<Set<Identifier>?>(nil)
+    private let ordersAlone: Bool
 
     /// The name of the peer route.
     package static let route = "outage"
@@ -25,23 +27,27 @@ package final class OrdererOutage: Sendable {
     private static let pause = Duration.seconds(3)
     /// A node that has heard no majority for so long may be left with a replaced orderer.
     private static let lonelyMs: UInt64 = 20_000
-    /// The longest that silent peers delay the orderer's start. Nodes without an address can be
-    /// asked only once they have connected, which they try every three seconds.
+    /// The longest that silent peers delay the orderer's start; it then starts offline. Nodes
+    /// without an address can be asked only once they have connected, which they try every three
+    /// seconds.
     private static let startTimeout = Duration.seconds(5)
     private static let startPause = Duration.milliseconds(200)
+    private static let waitPause = Duration.milliseconds(500)
     private static let timeout = Duration.seconds(10)
     /// Of two members, neither can replace the other's node.
     private static let membersMin = 3
 
     private var engine: LedgerEngine { source.engine }
 
+    /// - Parameter ordersAlone: whether this node orders without having heard from the others.
     package init(
-        _ consortium: Consortium, follower: Follower, finality: Finality,
+        _ consortium: Consortium, follower: Follower, finality: Finality, ordersAlone: Bool,
         clock: @escaping @Sendable () -> UInt64
     ) {
         source = consortium.catchUp
         self.follower = follower
         self.finality = finality
+        self.ordersAlone = ordersAlone
         self.clock = clock
     }
 
@@ -60,24 +66,63 @@ package final class OrdererOutage: Sendable {
             .sorted { $0.node < $1.node }
     }
 
-    /// Before an ordering node makes its first block, it asks whether it has been replaced.
+    /// Why this node does not order yet; `nil` if it does, or another one.
+    package var wait: NodeError? {
+        guard heard.withLock({ $0 != nil }) else { return nil }
+        return NodeError(
+            .unavailable,
+            "this node orders once enough members have confirmed that they have not replaced it",
+            hint: "start their nodes; if they are gone for good, restart with --order-alone")
+    }
+
+    /// Before an ordering node makes its first block, it asks whether it has been replaced. Until
+    /// it knows, it is offline: blocks that it made could never become final.
     package func prepare() async {
-        defer { hasStarted.store(true, ordering: .releasing) }
         guard engine.isLeader, !finality.isSignedByAll, source.peers.dialer != nil else { return }
-        let members = Set(electorate().map(\.member))
-        var heard: Set = [engine.keys.identity.member]
+        heard.change { $0 = [engine.keys.identity.member] }
+        (engine.ordering as? HandoverOrdering)?.isPaused = true
         let end = ContinuousClock.now + Self.startTimeout
-        // Any majority that has decided includes one of half of the members.
-        while 2 * heard.count < members.count, engine.isLeader, engine.halted == nil, .now < end {
-            let answered = await exchange(within: end - .now)
-            heard.formUnion(electorate().filter { answered.contains($0.id) }.map(\.member))
-            guard 2 * heard.count < members.count else { return }
-            guard (try? await Task.sleep(for: Self.startPause)) != nil else { return }
+        note([])
+        while wait != nil, .now < end, !Task.isCancelled {
+            note(await exchange(within: end - .now))
+            await heard.wait(atMost: Self.startPause) { $0 != nil }
         }
+        // A restored node takes back its lost blocks, and waits for every member in any case.
+        if ordersAlone || engine.held != nil { endWait() }
+    }
+
+    /// Returns once `wait` is `nil`.
+    package func endOfWait() async throws { try await heard.until { $0 == nil } }
+
+    /// Ends the wait once a member that answered would know of any decision. The signers of one
+    /// are a majority of the members, and include a validator of every quorum.
+    private func note(_ answered: Set<Identifier>) {
+        let nodes = electorate()
+        let members = heard.change { heard in
+            heard?.formUnion(nodes.filter { answered.contains($0.id) }.map(\.member))
+            return heard
+        }
+        guard let members else { return }
+        let rule = FailureLog.attempt("listing validators") { try finality.rule() }
+        if 2 * members.count >= Set(nodes.map(\.member)).count || engine.departure != nil
+            || rule.map({ $0.validators.count(where: members.contains) >= $0.required }) == true
+        {
+            endWait()
+        }
+    }
+
+    private func endWait() {
+        // A halted engine must not seal its last block either.
+        if engine.halted == nil { (engine.ordering as? HandoverOrdering)?.isPaused = false }
+        heard.change { $0 = nil }
     }
 
     /// Works until it is cancelled.
     package func run() async throws {
+        while wait != nil {
+            note(await exchange(within: Self.startTimeout))
+            try await Task.sleep(for: Self.waitPause)
+        }
         var asked = ContinuousClock.now
         while true {
             try await Task.sleep(for: Self.pause)
@@ -322,7 +367,7 @@ package final class OrdererOutage: Sendable {
                     hint:
                         "restore it from an earlier backup; see Forks in docs/operations/backup.md"
                 ))
-        } else if !engine.ordering.decidesElsewhere, hasStarted.load(ordering: .acquiring) {
+        } else if !engine.ordering.decidesElsewhere, wait == nil {
             engine.halt(
                 because: NodeError(
                     .halted, words, hint: "restart this node, and it follows the new one"))
@@ -333,6 +378,7 @@ package final class OrdererOutage: Sendable {
             replacement.url = command.url
             learnAddress(of: decision)
             engine.expect(replacement)
+            endWait()
         }
         return true
     }

@@ -48,7 +48,16 @@ struct OrdererReplacementTests {
         try await clinic.start()
         // It may know no address, as when the successor began to listen only to take over.
         try FileManager.default.removeItem(atPath: founder.settings.data + "/peer/addresses")
+        // It writes before it reaches anybody, and restarts.
+        for member in survivors { try await member.stop() }
         try await founder.start()
+        try await founder.reports("not ordering: taking offline writes")
+        let alone = try await founder.createPatient("alone")
+        #expect(alone.status == 201 && alone.headers["cairn-ledger"] == "pending", "\(alone)")
+        try await founder.stop()
+        try await founder.start()
+        for member in survivors { try await member.start() }
+        try await founder.reports("outbox: 0 waiting")
         try await founder.createPatientEventually("returned")
         try await network.agree()
 

@@ -214,6 +214,11 @@ struct Doctor {
         }
         let outbox = node.outbox.status
         let isDeferring = outbox.isEnabled && outbox.problem == nil && outbox.offlineSinceMs != nil
+        if let wait = node.main.outage?.wait {
+            return Check(
+                .failed, ConsolePage.sentence(wait.message),
+                remedy: wait.hint.map(ConsolePage.sentence) ?? more)
+        }
         if let status = node.followStatus, !status.isConnected, !isDeferring {
             return Check(
                 .failed, "Ordering is unavailable: \(status.problem ?? "no connection").",
