@@ -195,7 +195,9 @@ let features = [
         testsUse: ["Inbox"], settings: unoptimised),
     Feature(
         .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests],
-        testsUse: ["Accounts", "KeyEscrow", "PatientHome", "Releases", "Setup", "Spreadsheets"]),
+        testsUse: [
+            "Accounts", "KeyEscrow", "Orders", "PatientHome", "Releases", "Setup", "Spreadsheets",
+        ]),
     Feature(
         .care, "Care",
         uses: [

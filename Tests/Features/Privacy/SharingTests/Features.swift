@@ -9,6 +9,7 @@ import Governance
 import Inbox
 import IntakeQueue
 import KeyEscrow
+import Orders
 import PatientHome
 import PatientIdentity
 import Portal
@@ -32,6 +33,7 @@ extension Trait where Self == InstalledFeatures {
             InboxFeature.self,
             AuditReportsFeature.self,
             FHIROperationsFeature.self,
+            OrdersFeature.self,
             PatientHomeFeature.self,
             PortalFeature.self,
             PatientIdentityFeature.self,

@@ -89,6 +89,37 @@ import Testing
         }
     }
 
+    @Test func sheIsToldOfWhatALaboratoryReportsToTheClinic() async throws {
+        try await TestNetwork.with(["Hospital", "Clinic", "Laboratory"]) { network in
+            let staff = network[1].administrator
+            let laboratory = network[2]
+            let details = Self.born("1980-02-03", "Ada")
+            let ada = try await patient("ada", details, network)
+            let copy = try await network[1].put("Patient", "c", details)
+            try await ada.connect(
+                by: FrontDeskInvitation(by: staff, "/patients/c/accounts/patient"),
+                confirmedBy: staff)
+            let notice = "Clinic has results or dispensing records from Laboratory"
+            #expect(try await !ada.person.page("/patients/ada/test-results").contains(notice))
+
+            let technician = try await laboratory.enrol(.laboratoryTechnician)
+            try await staff.wait("/patients/c?write=test", for: "value=\"\(laboratory.id)")
+            let placed = try await staff.post(
+                "/new-order/c",
+                form: ["test": "24321-2", "priority": "routine", "performer": "\(laboratory.id)"])
+            let order = try #require(placed.location, "\(placed.text)")
+            try await technician.wait("/worklist", for: order)
+            try await laboratory.put(
+                "Observation", "k",
+                #","status":"final","code":{"text":"Potassium"},"valueString":"high","#
+                    + #""basedOn":[{"reference":"ServiceRequest/\#(order.suffix(32))"}],"#
+                    + #""subject":{"reference":"Patient/\#(copy)"}"#)
+            for page in ["test-results", "medicines", "download"] {
+                try await ada.person.wait("/patients/ada/" + page, for: notice)
+            }
+        }
+    }
+
     private func prescribe(by doctor: TestPerson) async throws {
         let reply = try await doctor.put(
             "/fhir/MedicationRequest/m",

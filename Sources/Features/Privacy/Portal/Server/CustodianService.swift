@@ -27,6 +27,7 @@ final class CustodianService: MemberCallHandler, ClosableService {
         case .connect: try await custodian.connect(call.question())
         case .rules: try await custodian.rules(call.question())
         case .accessLog: try await custodian.accessLog(call.question(), handlers)
+        case .thirdParties: try await custodian.thirdParties(call.question())
         case .prepare: try await custodian.prepare(call.question())
         case .submit: try await custodian.submit(call.question())
         case .stolen: try await custodian.endConsents(signedBy: call.question())
@@ -116,6 +117,18 @@ private struct Custodian {
         return try await PortalCall.Accesses(
             of: grant.account, for: grant.reader.request, alias: grant.alias, connection: grant.id,
             handlers)
+    }
+
+    func thirdParties(_ connection: String) async throws -> [Identifier] {
+        let grant = try grant(connection)
+        let subjects = try grant.reader.combined(grant.account.row.record).subjects
+        let found = try ["Observation", "DiagnosticReport", "MedicationDispense"].flatMap { type in
+            let query = IndexQuery(type: type, clauses: [.subject(anyOf: subjects)], limit: .max)
+            return try node.records.index.rows(query, in: grant.reader.scope)
+        }
+        try await grant.reader.trail.settle(grant.reader.request)
+        let shares = Set(found.compactMap(\.data.share)).compactMap(access.shares.share)
+        return Set(shares.compactMap { Identifier($0.custodian) }).subtracting([home]).sorted()
     }
 
     func prepare(_ drafting: PortalCall.Drafting) async throws -> PortalCall.Prepared {

@@ -12,6 +12,8 @@ enum PortalCall: String {
     case rules = "portal.rules"
     /// A connection's id, answered with `Accesses`.
     case accessLog = "portal.access-log"
+    /// A connection's id, answered with the other members whose results or fills are in the chart.
+    case thirdParties = "portal.third-parties"
     /// `Drafting`, answered with `Prepared`.
     case prepare = "portal.prepare"
     /// A `WireSubmitItem`, answered with the transaction's id.

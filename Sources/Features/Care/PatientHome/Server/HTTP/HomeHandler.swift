@@ -28,7 +28,9 @@ struct HomeHandler: RouteHandler {
                 : localized(
                     "Records at \($0.name) may be missing here. You can connect it under Sharing.")
         }
-        return members + (hasUnread || reader.withheldCopies != nil ? [Self.unreadable] : [])
+        let elsewhere = try await Accounts(node: node).recordsKeptElsewhere(account)
+        return members + elsewhere
+            + (hasUnread || reader.withheldCopies != nil ? [Self.unreadable] : [])
     }
 
     /// Every guardian is told this, so that it says nothing about the ward.

@@ -82,7 +82,7 @@ extension PortalHandler {
         history.add(
             try await PortalCall.Accesses(of: account, for: try reader.request, handlers), at: home)
         let remote: [(connection: Connection, answer: PortalCall.Accesses?, problem: String?)] =
-            await ask(try accounts.connections(of: account), .accessLog)
+            await accounts.ask(try accounts.connections(of: account), .accessLog)
         for (connection, accesses, problem) in remote {
             let name = connection.memberName
             if !history.members.contains(name) { history.members.append(name) }

@@ -55,6 +55,13 @@ extension PortalHandler {
                 JSONObject(["fullUrl": RandomUUID.urn(), "resource": resource]).write(to: &writer)
             }
         }
+        for sentence in try await accounts.recordsKeptElsewhere(account) {
+            let issue = JSONObject([
+                "severity": "warning", "code": "incomplete", "diagnostics": sentence,
+            ])
+            let outcome = JSONObject(["resourceType": "OperationOutcome", "issue": [issue]])
+            JSONObject(["fullUrl": RandomUUID.urn(), "resource": outcome]).write(to: &writer)
+        }
         writer.endArray()
         writer.endObject()
         return Response.json(

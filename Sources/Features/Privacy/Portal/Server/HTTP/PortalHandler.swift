@@ -141,33 +141,4 @@ struct PortalHandler: RouteHandler {
         }
         return value
     }
-
-    /// Asks the members of some connections side by side; a failure is a sentence.
-    func ask<Answer: Decodable & Sendable>(_ connections: [Connection], _ name: PortalCall) async
-        -> [(connection: Connection, answer: Answer?, problem: String?)]
-    {
-        await withTaskGroup(of: (Int, Answer?, String?).self) { [node] group in
-            for (position, connection) in connections.enumerated() {
-                group.addTask {
-                    do {
-                        let answer: Answer = try await node.memberCalls.ask(
-                            connection.member, name.rawValue, "\(connection.id)")
-                        return (position, answer, nil)
-                    } catch {
-                        let message = (error as? NodeError)?.message ?? "the request failed"
-                        let isSilent = message == "\(connection.memberName) cannot be reached"
-                        return (
-                            position, nil,
-                            isSilent
-                                ? localized("\(connection.memberName) cannot be reached.")
-                                : ConsolePage.sentence(message)
-                        )
-                    }
-                }
-            }
-            var answers: [(Int, Answer?, String?)] = []
-            for await answer in group { answers.append(answer) }
-            return answers.sorted { $0.0 < $1.0 }.map { (connections[$0.0], $0.1, $0.2) }
-        }
-    }
 }

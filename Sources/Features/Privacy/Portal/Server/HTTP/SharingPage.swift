@@ -117,7 +117,7 @@ extension PortalHandler {
         }
         let home = node.identity.member
         let remote: [(connection: Connection, answer: [PortalCall.Rule]?, problem: String?)] =
-            await ask(try accounts.connections(of: account), .rules)
+            await accounts.ask(try accounts.connections(of: account), .rules)
         return try [
             Holding(
                 member: home, name: accounts.memberName(home), connection: nil,
