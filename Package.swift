@@ -628,6 +628,34 @@ func tested(
     .package(url: "https://github.com/" + repository, .upToNextMinor(from: version), traits: traits)
 }
 
+/// Adds to each target what its dependencies depend on. SwiftPM compiles a target again only when
+/// a direct dependency changes, so after a struct has grown further down, the code above would keep
+/// its old layout and crash.
+func listingIndirectDependencies(_ targets: [Target]) -> [Target] {
+    let direct = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, $0.dependencies) })
+    for target in targets {
+        var listed = Set<String>()
+        var waiting = target.dependencies
+        target.dependencies = []
+        while let dependency = waiting.popLast() {
+            guard listed.insert(dependency.name).inserted else { continue }
+            target.dependencies.append(dependency)
+            waiting += direct[dependency.name] ?? []
+        }
+    }
+    return targets
+}
+
+extension Target.Dependency {
+    var name: String {
+        switch self {
+        case .targetItem(let name, _), .byNameItem(let name, _), .productItem(let name, _, _, _):
+            name
+        @unknown default: "\(self)"
+        }
+    }
+}
+
 let package = Package(
     name: "cairn",
     products: [
@@ -666,7 +694,7 @@ let package = Package(
         tested("apple/swift-service-context", "1.5.1"),
         tested("apple/swift-system", "1.8.1"),
     ],
-    targets: [system, core, services, api, features.flatMap(\.targets), app, wanted, [tidyTests]]
-        .flatMap { $0 },
+    targets: listingIndirectDependencies(
+        system + core + services + api + features.flatMap(\.targets) + app + wanted + [tidyTests]),
     cxxLanguageStandard: .cxx17
 )

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Stands between SwiftPM and the Swift compiler (SWIFT_EXEC in Scripts/build-flags), for two things
-# that a manifest cannot say.
+# Stands between SwiftPM and the Swift compiler (SWIFT_EXEC in Scripts/build-flags), so that a quick
+# build can choose the optimisation of each module, those of dependencies too.
 set -euo pipefail
 [[ ${1:-} == -module-name && " $* " == *" -emit-module-path "* ]] || exec swiftc "$@"
 name=$2
@@ -25,8 +25,7 @@ arguments_without() {
     done
 }
 
-# 1. A quick build chooses the optimisation of each module, those of dependencies too. It compiles
-# one LLVM module, without the compiler's checks of its own output.
+# A quick build compiles one LLVM module, without the compiler's checks of its own output.
 all=("$@")
 quick=(-Xfrontend -enable-single-module-llvm-emission -Xfrontend -disable-llvm-verify -Xfrontend -sil-verify-none)
 unoptimised=(-Onone -assert-config Release)
@@ -50,10 +49,3 @@ else
     arguments_without -c -parseable-output
     swiftc "${arguments[@]}" "${quick[@]}" -O -emit-module-separately-wmo
 fi
-
-# 2. SwiftPM recompiles a target only when the module of a direct dependency changes. If a struct
-# grows further down, the code above would keep the old layout, and the program crash. So a module
-# counts as changed whenever one that it imports has.
-for imported in $(tr ' ' '\n' <"$modules/../$name.build/$name.d" | grep '\.swiftmodule$' | sort -u); do
-    [ ! "$modules/${imported##*/}" -nt "$module" ] || exec touch "$module"
-done
