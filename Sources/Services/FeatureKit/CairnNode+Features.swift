@@ -39,8 +39,12 @@ extension NodeContext {
         services.add(access.shares, as: (any BlockObserver).self)
         services.add(
             OrphanObserver(collector: orphans, node: identity.node), as: (any BlockObserver).self)
+        services.add(
+            Migrator(services, role: role), as: (any BackgroundWorker).self,
+            (any ErasureParticipant).self, (any HealthSource).self)
         for feature in features.all((any NodeFeature.Type).self) { try await feature.open(self) }
         try services.requireAll(for: features)
+        await migrator.convertLocalFiles()
         let sources = services.all((any AccessRuleSource).self)
         access.ruleSources.withLock { $0 = sources }
         let all = services.all((any BlockObserver).self)

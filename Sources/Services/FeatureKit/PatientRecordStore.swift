@@ -73,7 +73,8 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
     }
 
     let records: Records
-    let migration = Watched(MigrationState.done)
+    /// Closed while a migration fills the store. Reads and writes wait for it.
+    package let gate = MigrationGate()
     private let eraser: PrivateRecordEraser
     private let role: (any NodeRole)?
 
@@ -86,19 +87,6 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
 
     // MARK: Reading
 
-    /// Waits for a migration. While one is failing this is `false`, and reads and writes throw.
-    package func isReady() async -> Bool {
-        await migration.wait(atMost: MigrationState.waitMax) { $0 == .running }
-        return migration.withLock { $0 == .done }
-    }
-
-    private func requireReady() async throws {
-        guard migration.withLock({ $0 != .done }), await !isReady() else { return }
-        throw NodeError(
-            .unavailable, "this node is still converting its data after an upgrade",
-            hint: "try again later")
-    }
-
     /// The value of a name.
     package func get(_ name: String) async throws -> Entry? { try await named(name).last }
 
@@ -109,7 +97,7 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
     ///
     /// - Parameter newest: keeps only this many of the most recently added.
     package func all(withKey key: String, newest: Int = .max) async throws -> [Entry] {
-        try await requireReady()
+        try await gate.pass()
         return try await open(Array(rows(withKey: key).suffix(newest)))
     }
 
@@ -236,7 +224,7 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
     }
 
     private func load(_ key: String, _ clauses: [IndexClause] = []) async throws -> [Entry] {
-        try await requireReady()
+        try await gate.pass()
         return try await open(find(key, clauses + [CopyMark.absent]))
     }
 
@@ -269,12 +257,4 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
     private static func key(_ role: String, _ text: String) -> String {
         "\(Digest.sha256(Array("\(Value.kind)\0\(role)\0\(text)".utf8)))"
     }
-}
-
-/// The state of a store's migration from a legacy folder.
-enum MigrationState: Sendable {
-    case running, failing, done
-
-    /// How long a request waits for it.
-    static let waitMax = Duration.seconds(10)
 }

@@ -20,8 +20,10 @@ package enum CorrectionsFeature: NodeFeature {
         context.services.add(
             CorrectionLog(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
             (any MemberCallHandler).self, (any RecordNoticeSource).self)
+        let requests = CorrectionRequests(context)
+        try requests.addMigration(context)
         context.services.add(
-            try CorrectionRequests(context), as: (any BackgroundWorker).self,
+            requests, as: (any BackgroundWorker).self,
             (any MemberCallHandler).self, (any RecordNoticeSource).self)
     }
 }

@@ -20,6 +20,7 @@ package enum InboxFeature: NodeFeature {
         services.add(RecentActs(context.records.state, services), as: (any BlockObserver).self)
         services.add(ErasurePages(), as: (any RecordNoticeSource).self)
         let subscriptions = try await Subscriptions(context)
+        subscriptions.addMigrations(context)
         services.add(subscriptions)
         services.add(
             SubscriptionReceivers(subscriptions), as: (any BackgroundWorker).self,
@@ -40,12 +41,7 @@ extension InboxFeature: StoreOwner, BackupParticipant {
         SubscriptionFiles.own, SubscriptionFiles.shared, BreakGlassMailQueue.declaration,
         PeoplePlace.declaration,
     ]
-    /// The files of earlier releases, until they are migrated.
-    package static let backupFolders = [
-        BackupFolder(SubscriptionFiles.own.path, precedesChain: true, filesMayVanish: true) {
-            [PeoplePlace.formerFileName, BreakGlassMailQueue.formerFileName].contains($0)
-        }
-    ]
+    package static let backupFolders = [Subscriptions.formerFiles]
 
     package static func didRestore(_ draft: DataDirectory, from backup: String?, of node: Data)
         throws

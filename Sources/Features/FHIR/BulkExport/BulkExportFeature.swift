@@ -9,6 +9,7 @@ package enum BulkExportFeature: NodeFeature, StoreOwner {
     package static let stores = [ExportStore.jobsDeclaration, ExportStore.listsDeclaration]
 
     package static func open(_ context: NodeContext) throws {
+        addMigration(context)
         context.services.add(ExportReceivers(), as: (any ReceiverSource).self)
         context.services.add(
             try ExportService(context), as: (any BackgroundWorker).self,

@@ -17,7 +17,9 @@ package enum BreakGlassFeature: NodeFeature {
             (any BackgroundWorker).self, (any BlockObserver).self, (any ClosableService).self,
             (any HealthSource).self, (any MemberCallHandler).self, (any MemberInquirySource).self,
             (any NoticeSource).self)
-        context.services.add(try ReviewNotes(context))
+        let notes = ReviewNotes(context)
+        try notes.addMigration(context)
+        context.services.add(notes)
         context.services.add(EmergencyPatients())
     }
 }

@@ -18,8 +18,10 @@ package enum PortalFeature: NodeFeature {
         context.services.add(LinkedAccounts(context), as: (any KeyGrantSource).self)
         context.services.add(
             CustodianService(), as: (any ClosableService).self, (any MemberCallHandler).self)
+        let requests = RecordsRequests(context)
+        try requests.addMigrations(context)
         context.services.add(
-            try RecordsRequests(context), as: (any AccessReleaseSource).self,
+            requests, as: (any AccessReleaseSource).self,
             (any BackgroundWorker).self, (any BlockObserver).self, (any IntentValidator).self,
             (any MemberCallHandler).self, (any RecordNoticeSource).self)
     }

@@ -14,7 +14,8 @@ package enum PeerSupportFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [.peerMessage]
 
     package static func open(_ context: NodeContext) throws {
-        let store = try PeerStore(context)
+        let store = PeerStore(context)
+        try store.addMigration(context)
         context.services.add(store, as: (any RecipientSource).self, (any RecordNoticeSource).self)
         context.services.add(PeerExchange(context, store), as: (any MemberCallHandler).self)
     }

@@ -13,20 +13,21 @@ package enum PublicHealthFeature: NodeFeature, StoreOwner, NoticeKindProvider {
         MemberCalls.self, ShareExchange.self,
     ]
     package static let stores = [
-        ReportingDuties.store, CaseRegister.store, CaseReceiver.legacyStore, Surveillance.store,
+        ReportingDuties.store, CaseRegister.store, CaseRegister.formerFolder, Surveillance.store,
     ]
     package static let noticeKinds: [Notice.Kind] = [.caseReported, .outbreakSuspected]
 
     package static func open(_ context: NodeContext) throws {
         let duties = try ReportingDuties(context)
         let register = try CaseRegister(context, duties)
+        try register.addMigration(context)
         context.services.add(duties, as: (any BlockObserver).self, (any HealthSource).self)
         context.services.add(
             CaseReporter(context, duties), as: (any BackgroundWorker).self, (any BlockObserver).self
         )
         context.services.add(register, as: (any RecordNoticeSource).self)
         context.services.add(
-            try CaseReceiver(context, register), as: (any BackgroundWorker).self,
+            CaseReceiver(context, register), as: (any BackgroundWorker).self,
             (any BlockObserver).self, (any MemberCallHandler).self)
         context.services.add(
             SyndromeCounter(context, duties), as: (any ErasureParticipant).self,

@@ -14,19 +14,15 @@ package enum StudiesFeature: NodeFeature, StoreOwner, BackupParticipant, Contrac
     package static let contract: any LedgerContract.Type = StudyContract.self
 
     package static let stores = [UseFiles.declaration]
-    /// The legacy folder is backed up until its files are migrated, and is restored from old
-    /// backups.
-    package static let backupFolders = [
-        BackupFolder(UseFiles.formerFolderName, precedesChain: true)
-    ]
+    package static let backupFolders = [UseLog.formerFolder]
 
     package static func open(_ context: NodeContext) throws {
         let service = try StudyService(context)
         context.services.add(service, as: (any IntentValidator).self)
         context.services.add(service.roster, as: (any BlockObserver).self)
         context.services.add(
-            service.uses, as: (any BackgroundWorker).self, (any DeferredAuditSource).self,
-            (any ErasureParticipant).self)
+            service.uses, as: (any DeferredAuditSource).self, (any ErasureParticipant).self)
+        try service.uses.addMigration(context)
     }
 }
 

@@ -17,7 +17,8 @@ package enum TrialsFeature: NodeFeature, StoreOwner, NoticeKindProvider {
 
     package static func open(_ context: NodeContext) throws {
         let registry = try TrialRegistry(context)
-        let invitations = try Invitations(context)
+        let invitations = Invitations(context)
+        try invitations.addMigration(context)
         context.services.add(
             registry, as: (any BackgroundWorker).self, (any MemberCallHandler).self)
         context.services.add(invitations, as: (any RecordNoticeSource).self)

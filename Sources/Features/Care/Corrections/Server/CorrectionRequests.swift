@@ -4,7 +4,6 @@ import Sharing
 /// Open requests. The ledger lets only staff write records, so a request waits in a private record
 /// and becomes a Task in the patient's record with its answer.
 final class CorrectionRequests: Sendable {
-    static let formerFolder = StoreDeclaration("corrections", .legacy)
     /// The system of a Task's identifier, whose value is the request's id.
     private static let idSystem = "urn:cairn:correction-request"
     /// The system of a Task's tag, whose code is the person who asked.
@@ -28,32 +27,14 @@ final class CorrectionRequests: Sendable {
     /// A lock per person, held while that person's open requests are counted.
     private let turns = KeyedMutex()
 
-    init(_ context: NodeContext) throws {
+    init(_ context: NodeContext) {
         access = context.access
         store = PatientRecordStore(context)
         jobs = RetryQueue("correction-requests", context.services)
-        try store.migrate(Self.formerFolder, context) {
-            [self] (_, content: CorrectionRequest.Content) in
-            try await store.adopt(try withHome(content))
-        }
     }
 
     var index: RecordIndex { access.records.index }
     var sharing: ShareExchange { access.services[ShareExchange.self] }
-
-    /// Files the note of a request to another member under the requester's Patient here.
-    private func withHome(_ content: CorrectionRequest.Content) throws -> CorrectionRequest.Content
-    {
-        guard content.patient == nil, let person = Identifier(hex: content.person) else {
-            return content
-        }
-        var content = content
-        content.home = try access.records.patients(ofPerson: person).first?.record.description
-        return content
-    }
-
-    /// False while the requests of an earlier release cannot be converted.
-    func isReady() async -> Bool { await store.isReady() }
 
     /// Requests that have no answer yet, the oldest first.
     func unanswered(where isMeant: (CorrectionRequest) -> Bool) async throws -> [CorrectionRequest]
@@ -239,7 +220,7 @@ extension CorrectionRequests: PrimaryWorker {
 
 extension CorrectionRequests: RecordNoticeSource {
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
-        guard await store.isReady() else { return [] }
+        guard await store.gate.isOpen() else { return [] }
         let person = "\(reader.request.caller.person)"
         let asked = try await waiting(for: reader) { $0.content.authors.contains(person) }.map {
             Notice(

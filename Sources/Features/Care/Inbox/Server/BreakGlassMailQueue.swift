@@ -13,10 +13,6 @@ final class BreakGlassMailQueue: Sendable {
     }
 
     static let declaration = StoreDeclaration("notice-mail", .perNode)
-    /// Up to release 0.5.0, the whole queue was this file in `DIR/notices`.
-    static let formerFileName = "break-glass"
-    /// Room for a few hundred thousand records.
-    private static let formerBytesMax = 16 << 20
 
     private let store: FeatureStore<(record: Identifier, untilMs: UInt64)>
     private let items = Mutex<[Identifier: Item]>([:])
@@ -27,7 +23,7 @@ final class BreakGlassMailQueue: Sendable {
             decode: { try Self.parse($0[...]) })
     }
 
-    private static func parse(_ line: ArraySlice<UInt8>) throws -> (
+    static func parse(_ line: ArraySlice<UInt8>) throws -> (
         record: Identifier, untilMs: UInt64
     ) {
         let fields = String(decoding: line, as: UTF8.self).split(separator: " ").map(String.init)
@@ -56,26 +52,6 @@ final class BreakGlassMailQueue: Sendable {
             }
             if let damage { throw damage }
         }
-    }
-
-    /// Moves the former file into the store. It may be interrupted and repeated.
-    ///
-    /// - Returns: `false` if that file was damaged, so that its mail is lost.
-    func migrate(from folder: String, _ seal: AccessSeal) throws -> Bool {
-        let path = "\(folder)/\(Self.formerFileName)"
-        guard FileSystem.exists(path) else { return true }
-        let file = try FileSystem.read(path, limitBytes: Self.formerBytesMax)
-        let bytes = try? seal.open(file, number: .max)
-        for line in (bytes ?? []).split(separator: UInt8(ascii: "\n")) {
-            let (record, untilMs) = try Self.parse(line)
-            try items.withLock { items in
-                let item = items[record] ?? Item(name: .random(), untilMs: untilMs)
-                items[record] = item
-                try store.write((record, item.untilMs), as: item.name)
-            }
-        }
-        try FileSystem.remove(path)
-        return bytes != nil
     }
 
     var all: [Identifier: Item] { items.withLock { $0 } }

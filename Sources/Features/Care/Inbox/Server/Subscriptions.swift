@@ -112,9 +112,6 @@ package final class Subscriptions: Sendable {
             guard !isLoaded else { return }
             var results = unread.withLock { $0 }.map { id in Result { try load(id) } }
             results.append(Result { try breakGlassMail.load() })
-            let folder = access.directory.notices
-            let seal = AccessSeal(access.identity)
-            if try !breakGlassMail.migrate(from: folder, seal) { countDroppedMail() }
             for result in results { try result.get() }
             isLoaded = true
         }

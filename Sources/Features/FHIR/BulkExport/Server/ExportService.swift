@@ -21,8 +21,6 @@ final class ExportService: Sendable {
     init(_ context: NodeContext) throws {
         access = context.access
         store = try ExportStore(context)
-        // Up to release 0.5.0, a crash left files there that nothing can decrypt.
-        FileSystem.removeTree(access.directory.path + "/exports")
         let jobs = try store.recover().map { ExportJob($0, store, access) }
         state.withLock { $0 = State(jobs: jobs, queue: jobs.filter { $0.expiresMs == nil }) }
     }

@@ -2,31 +2,25 @@ import CairnKit
 
 /// What reviewers wrote about break-glass accesses. Free text stays off the ledger.
 struct ReviewNotes: Sendable {
-    static let formerFolder = StoreDeclaration("review-notes", .legacy)
-
-    private struct Note: PatientRecordValue {
+    struct Note: PatientRecordValue {
         static let kind = "review-note"
 
-        /// The first half of the access's id. The files of 0.5.0 have it as their name.
-        var emergency: String?
+        /// The first half of the access's id.
+        let emergency: String
         let text: String
         /// The Patient records that the access opened. The note is erased with any of them.
         let patients: [String]
 
         var filing: PatientFiling {
             let records = patients.compactMap { Identifier(hex: $0) }
-            return PatientFiling(name: emergency ?? "", patient: records.first, sources: records)
+            return PatientFiling(name: emergency, patient: records.first, sources: records)
         }
     }
 
-    private let store: PatientRecordStore<Note>
+    let store: PatientRecordStore<Note>
 
-    init(_ context: NodeContext) throws {
+    init(_ context: NodeContext) {
         store = PatientRecordStore(context)
-        try store.migrate(Self.formerFolder, context) { [store] (name, note: Note) in
-            try await store.adopt(
-                Note(emergency: "\(name)", text: note.text, patients: note.patients))
-        }
     }
 
     /// A note, and the Patient records that it is about.

@@ -7,9 +7,7 @@ import ReleasesContract
 final class RecordsRequests: Sendable {
     typealias Kept = RecordsRequest.Kept
 
-    static let formerFolder = StoreDeclaration("access-requests", .legacy)
-
-    private enum Job: Hashable {
+    enum Job: Hashable {
         /// Removes what has expired, and finds what is not delivered.
         case sweep
         /// Stores the answers that new shares give.
@@ -21,7 +19,7 @@ final class RecordsRequests: Sendable {
 
     let access: AccessControl
     let store: PatientRecordStore<Kept>
-    private let jobs: RetryQueue<Job>
+    let jobs: RetryQueue<Job>
     /// A lock per grantee, held while its requests are counted, and one per request, held while it
     /// is decided.
     let turns = KeyedMutex()
@@ -38,26 +36,16 @@ final class RecordsRequests: Sendable {
     /// The pause between sweeps for expired requests, so that one erasure covers many.
     private static let sweepPause = Duration.hours(1)
 
-    init(_ context: NodeContext) throws {
+    init(_ context: NodeContext) {
         access = context.access
         store = PatientRecordStore(context)
         jobs = RetryQueue(
             "access-requests", context.services, pauses: .milliseconds(250) ... .seconds(5))
-        try store.migrate(Self.formerFolder, context) { [self] (_, kept: Kept) in
-            if !isExpired(kept) { try await store.adopt(kept) }
-        }
     }
-
-    /// False while the requests of an earlier release cannot be converted.
-    func isReady() async -> Bool { await store.isReady() }
 
     /// The requests of so many days, the newest first. Older records are not opened.
     func entries(ofDays days: UInt64) async throws -> [PatientRecordStore<Kept>.Entry] {
-        guard await isReady() else {
-            throw NodeError(
-                .unavailable, "this node is still converting its data after an upgrade",
-                hint: "try again later")
-        }
+        try await store.gate.pass()
         let now = access.clock()
         let sinceMs = now - min(now, Duration.days(days).ms)
         let rows = try store.rows(withKey: nil).filter { $0.row.lastUpdatedMs >= sinceMs }
@@ -284,12 +272,8 @@ extension RecordsRequests: PrimaryWorker {
             // A Patient that was a copy can disappear without an erasure.
             if try isDone(kept) || access.records.index.current(record: kept.patient) == nil {
                 try await store.remove(kept.filing.name)
-            } else if !isExpired(kept) {
-                // Cairn 0.7.0 stored requests without the key by which approvers find them.
-                if try store.rows(withKey: Hex.encode(kept.request.terms)).isEmpty {
-                    try await store.update(kept.filing.name) { $0 }
-                }
-                if !kept.isDelivered { jobs.add(.deliver(to: otherMember(of: kept.request))) }
+            } else if !isExpired(kept), !kept.isDelivered {
+                jobs.add(.deliver(to: otherMember(of: kept.request)))
             }
         }
         jobs.add(.review)
@@ -314,7 +298,7 @@ extension RecordsRequests: PrimaryWorker {
 
 extension RecordsRequests: RecordNoticeSource {
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
-        guard await store.isReady() else { return [] }
+        guard await store.gate.isOpen() else { return [] }
         return try await all(for: reader).compactMap { seen in
             let kept = seen.kept
             let about = "\(kept.request.id)"

@@ -6,47 +6,20 @@ import FoundationEssentials
 ///
 /// A message has its sender's profile as a source, so it is erased with that.
 final class PeerStore: Sendable {
-    static let formerProfiles = StoreDeclaration("peer-profiles", .legacy)
-    static let formerMessages = StoreDeclaration("peer-messages", .legacy)
     /// Of what one patient wrote to another, the newest are shown: this much text, and this many.
     private static let sentBytesMax = 200_000
     private static let sentMax = 5_000
 
     private let records: Records
-    private let profiles: PatientRecordStore<Profile>
-    private let messages: PatientRecordStore<SentMessage>
+    let profiles: PatientRecordStore<Profile>
+    let messages: PatientRecordStore<SentMessage>
     /// By person, while they join.
     private let turns = KeyedMutex()
 
-    init(_ context: NodeContext) throws {
+    init(_ context: NodeContext) {
         records = context.records
         profiles = PatientRecordStore(context)
         messages = PatientRecordStore(context)
-        let sent = try FeatureStore<[PeerMessage]>(Self.formerMessages, context)
-        try profiles.migrate(Self.formerProfiles, context) { [self] (_, profile: Profile) in
-            try await adopt(profile, sent)
-        } finish: {
-            try sent.removeLegacyFolder()
-        }
-    }
-
-    private func adopt(_ profile: Profile, _ sent: FeatureStore<[PeerMessage]>) async throws {
-        let record = try await profiles.adopt(profile)
-        var damage: NodeError?
-        for peer in profile.contacts.keys {
-            let digest = Digest.sha256(Array("\(profile.pseudonym)/\(peer)".utf8))
-            let file = try Identifier(field: Data(digest.bytes.prefix(Identifier.size)), of: "file")
-            do {
-                if let record {
-                    for (place, message) in try (sent.read(file) ?? []).enumerated() {
-                        try await messages.adopt(
-                            SentMessage(message, id: "\(place)", by: profile, record, to: peer))
-                    }
-                }
-                try sent.remove(file)
-            } catch let error as NodeError where error.code == .damaged { damage = error }
-        }
-        if let damage { throw damage }
     }
 
     private static let unknown = NodeError(
@@ -145,7 +118,7 @@ final class PeerStore: Sendable {
 
 extension PeerStore: RecipientSource {
     func recipients(ofRecordsBy person: Identifier) async throws -> [Identifier: String] {
-        guard await profiles.isReady() else { return [:] }
+        guard await profiles.gate.isOpen() else { return [:] }
         var names: [Identifier: String] = [:]
         for entry in try await profiles.all(withKey: Profile.key(person: "\(person)")) {
             names[entry.row.record] = "Patients with your condition (peer support)"
@@ -163,7 +136,7 @@ extension PeerStore: RecipientSource {
 extension PeerStore: RecordNoticeSource {
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
         let caller = reader.request.caller
-        guard caller.scope == nil, await profiles.isReady() else { return [] }
+        guard caller.scope == nil, await profiles.gate.isOpen() else { return [] }
         return try await profiles(of: caller).flatMap { profile in
             profile.contacts.compactMap { peer, contact in
                 contact.unreadMs.map {

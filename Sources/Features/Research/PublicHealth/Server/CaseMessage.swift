@@ -6,7 +6,7 @@ enum CaseMessage {
     /// Asks with `true`; the answer is how many of the caller's reports the authority holds.
     static let received = "public-health.received"
     /// Asks with the last source record of the page before. The answer is `[FiledReport]`: the
-    /// caller's own reports from Cairn 0.5.0, of which it kept no record.
+    /// caller's unshared reports, of which it kept no record.
     static let unshared = "public-health.unshared"
     /// Asks with the first day since 1970; the answer is `[DailyCounts]`.
     static let counts = "public-health.counts"

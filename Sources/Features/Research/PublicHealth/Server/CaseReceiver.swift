@@ -7,27 +7,15 @@ final class CaseReceiver: Sendable {
     /// Shares whose report is not in the register yet; the `nil` job scans for them.
     private let queue: RetryQueue<Digest?>
 
-    /// Where Cairn 0.5.0 kept the reports themselves.
-    static let legacyStore = StoreDeclaration("case-reports", .legacy)
     /// Between two looks for a copy that is on its way.
     private static let pause = Duration.milliseconds(250)
-    /// Reports in one answer, a few KiB each.
-    private static let unsharedMax = 200
 
-    init(_ context: NodeContext, _ register: CaseRegister) throws {
+    init(_ context: NodeContext, _ register: CaseRegister) {
         self.register = register
         queue = RetryQueue("received-case-reports", context.services)
-        try register.reports.migrate(Self.legacyStore, context) {
-            (id: Identifier, old: CaseRegister.Entry) in try await register.adopt(old, as: id)
-        }
     }
 
     private var access: AccessControl { register.access }
-
-    /// Of this member's own record of a report from Cairn 0.5.0.
-    private func name(ofUnshared source: String) -> String {
-        FiledReport.key("\(access.member)", source)
-    }
 
     /// A share in force that a node opened to this member for public health.
     private func reportShare(_ id: Digest) throws -> WireBasisState? {
@@ -40,7 +28,7 @@ final class CaseReceiver: Sendable {
     }
 
     private func findUnregistered() throws {
-        // A crash may have left a report from Cairn 0.5.0 beside the copy that replaces it.
+        // A crash may have left an unshared report beside the copy that replaces it.
         let isMigrating = try !register.reports.rows(withKey: "\(access.member)").isEmpty
         let known = Set(try register.all().values.compactMap(\.share))
         for (id, _) in access.shares.had(where: { $0.purpose == PurposeOfUse.pubhlth.rawValue })
@@ -51,7 +39,7 @@ final class CaseReceiver: Sendable {
 
     private func receive(_ share: Digest) async throws {
         guard let basis = try reportShare(share) else { return }
-        try await register.requireMigrated()
+        try await register.reports.gate.pass()
         let terms = try access.records.vault.keystore.shareTerms(basis.opened.terms)
         guard let record = terms?.records.first.flatMap({ Identifier($0) }),
             let found = try access.records.index.found(record: record), found.data.share != nil
@@ -66,7 +54,7 @@ final class CaseReceiver: Sendable {
             throw NodeError(
                 .forbidden, "the report in share \(share) names a foreign duty or record")
         }
-        let unshared = try await register.reports.get(name(ofUnshared: filed.source))?.value
+        let unshared = try await register.reports.get(register.name(ofUnshared: filed.source))?.value
         let id = try CaseRegister.id(of: filed.source, from: member)
         let now = access.clock()
         try register.update(id) { known in
@@ -79,7 +67,7 @@ final class CaseReceiver: Sendable {
                 receivedMs: known?.receivedMs ?? now,
                 updatedMs: isNews ? now : known?.updatedMs ?? now)
         }
-        if unshared != nil { try await register.reports.remove(name(ofUnshared: filed.source)) }
+        if unshared != nil { try await register.reports.remove(register.name(ofUnshared: filed.source)) }
     }
 }
 
@@ -106,7 +94,7 @@ extension CaseReceiver: MemberCallHandler {
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         let names = [CaseMessage.retract, CaseMessage.received, CaseMessage.unshared]
         guard names.contains(call.name) else { return nil }
-        try await register.requireMigrated()
+        try await register.reports.gate.pass()
         let member = "\(call.member)"
         if call.name == CaseMessage.retract {
             try await retract(try call.question(), of: member)
@@ -114,7 +102,7 @@ extension CaseReceiver: MemberCallHandler {
         }
         let own = try register.all().values.filter { $0.member == member }
         if call.name == CaseMessage.unshared {
-            return try await unshared(among: own, after: try call.question())
+            return try await register.unshared(among: own, after: try call.question())
         }
         return try own.count { one in
             try one.retraction == nil && register.record(of: one) != nil
@@ -133,43 +121,6 @@ extension CaseReceiver: MemberCallHandler {
             retracted?.updatedMs = access.clock()
             return retracted
         }
-        try await register.reports.remove(name(ofUnshared: retraction.source))
-    }
-
-    private func unshared(among cases: [CaseRegister.Case], after last: String) async throws
-        -> [FiledReport]
-    {
-        var page: [FiledReport] = []
-        for one in cases.filter({ $0.share == nil && $0.source > last })
-            .sorted(by: { $0.source < $1.source }) where page.count < Self.unsharedMax
-        {
-            guard let found = try register.record(of: one),
-                let filed = try await register.open(found)
-            else { continue }
-            page.append(filed)
-        }
-        return page
-    }
-}
-
-extension CaseRegister {
-    /// Takes over a file of Cairn 0.5.0. Its report becomes a record of this member, which is
-    /// erased with its source, until the reporting member shares or retracts the case.
-    fileprivate func adopt(_ old: Entry, as id: Identifier) async throws {
-        guard try all()[id] == nil else { return }
-        var record: Identifier?
-        if let report = old.report {
-            record = try await reports.adopt(
-                FiledReport(
-                    authority: "\(access.member)", source: old.record, version: old.version,
-                    duty: old.duty, report: report))
-        }
-        try update(id) { _ in
-            Case(
-                id: old.id, member: old.member, source: old.record, duty: old.duty,
-                version: old.version, record: record.map { "\($0)" }, share: nil,
-                isAmended: old.status == "amended", receivedMs: old.receivedMs,
-                updatedMs: old.updatedMs, retraction: old.retraction)
-        }
+        try await register.reports.remove(register.name(ofUnshared: retraction.source))
     }
 }

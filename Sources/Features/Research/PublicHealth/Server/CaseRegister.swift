@@ -3,7 +3,7 @@ import CairnKit
 /// The case reports that an authority has received, for its officers. They are copies of private
 /// records, which no search, export or study reaches.
 final class CaseRegister: Sendable {
-    /// One case, as the API gives it and as Cairn 0.5.0 stored it.
+    /// One case, as the API gives it.
     struct Entry: Codable, Sendable {
         let id, member, memberName, statute, duty, record: String
         let version: UInt32
@@ -24,7 +24,7 @@ final class CaseRegister: Sendable {
     struct Case: Codable, Sendable {
         let id, member, source, duty: String
         let version: UInt32
-        /// The report's record and its share, which a report from Cairn 0.5.0 lacks at first.
+        /// The report's record and its share, which an unshared report lacks.
         let record, share: String?
         /// Whether it differs from an earlier report of the case.
         let isAmended: Bool
@@ -134,14 +134,7 @@ final class CaseRegister: Sendable {
     private func requireOfficer(_ reader: RecordReader) async throws {
         try duties.requireOfficer(reader.request.caller)
         try reader.requireNotSuspended(reader.request.caller.person)
-        try await requireMigrated()
-    }
-
-    func requireMigrated() async throws {
-        guard await !reports.isReady() else { return }
-        throw NodeError(
-            .unavailable, "this node is still converting its case reports after an upgrade",
-            hint: "try again later")
+        try await reports.gate.pass()
     }
 
     private func entry(_ one: Case) async throws -> Entry {

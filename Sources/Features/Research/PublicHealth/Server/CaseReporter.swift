@@ -13,9 +13,9 @@ final class CaseReporter: Sendable {
     }
 
     let reports: PatientRecordStore<FiledReport>
-    private let access: AccessControl
+    let access: AccessControl
     private let duties: ReportingDuties
-    private let calls: MemberCalls
+    let calls: MemberCalls
     private let disclosures: Disclosures
     private let queue: RetryQueue<Job>
     /// By authority, the records that changed since its last job. Without an entry all may have.
@@ -107,8 +107,8 @@ final class CaseReporter: Sendable {
         if let problem { throw problem }
     }
 
-    /// - Parameter unshared: what the authority has from Cairn 0.5.0.
-    private func update(_ source: Identifier, _ finder: CaseFinder, unshared: FiledReport? = nil)
+    /// - Parameter unshared: the report that only the authority has.
+    func update(_ source: Identifier, _ finder: CaseFinder, unshared: FiledReport? = nil)
         async throws
     {
         let authority = finder.duty.authority
@@ -142,52 +142,13 @@ final class CaseReporter: Sendable {
         }
     }
 
-    private func announceRetraction(
+    func announceRetraction(
         of source: String, to authority: Identifier, because reason: String
     )
         async throws
     {
         let retraction = CaseMessage.Retraction(source: source, reason: reason)
         let _: Bool = try await calls.ask(authority, CaseMessage.retract, retraction)
-    }
-
-    /// Files and shares, or retracts, the reports that only the authority has.
-    private func migrate(_ finder: CaseFinder) async throws {
-        let authority = finder.duty.authority
-        var after = ""
-        var problem = (any Error)?.none
-        while true {
-            let page: [FiledReport] = try await calls.ask(authority, CaseMessage.unshared, after)
-            guard let last = page.last, last.source > after else { break }
-            after = last.source
-            for unshared in page where unshared.authority == "\(authority)" {
-                do {
-                    if let source = Identifier(hex: unshared.source),
-                        try wasReported(source, to: authority)
-                    {
-                        try await update(source, finder, unshared: unshared)
-                    } else {
-                        try await announceRetraction(
-                            of: unshared.source, to: authority, because: "unconfirmed")
-                    }
-                } catch { problem = problem ?? error }
-            }
-        }
-        if let problem { throw problem }
-    }
-
-    /// By the patient's access log, so that an authority cannot ask for a record of its choice.
-    private func wasReported(_ source: Identifier, to authority: Identifier) throws -> Bool {
-        guard let subject = try access.records.index.subject(of: source) else { return false }
-        let found = try access.log.receipts(
-            of: subject, newest: 1,
-            where: {
-                Identifier($0.member) == authority && !$0.hasTold
-                    && $0.kind == AccessNote.Kind.export.rawValue
-                    && $0.rule == AccessStep.duty.rawValue
-                    && $0.records.contains(source.bytes.field)
-            })
-        return !found.receipts.isEmpty
     }
 
     private func perform(_ job: Job) async throws {

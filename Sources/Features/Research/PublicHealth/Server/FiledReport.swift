@@ -11,7 +11,7 @@ struct FiledReport: PatientRecordValue, Equatable {
     var version: UInt32
     var duty: String
     var report: CaseReport
-    /// The Patient on the ledger; `nil` in a report that Cairn 0.5.0 sent.
+    /// The Patient on the ledger; `nil` in an unshared report.
     var patient: String?
     /// The sensitivity classes of the source and of the Patient.
     var labels: UInt32 = 0

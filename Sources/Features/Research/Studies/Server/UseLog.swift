@@ -20,8 +20,8 @@ final class UseLog: Sendable {
     }
 
     private let access: AccessControl
-    private let files: UseFiles
-    private let migration: RetryQueue<Bool>
+    let files: UseFiles
+    let gate = MigrationGate()
     /// Read when it is first needed.
     private let contents = Mutex<Contents?>(nil)
     private let turns = KeyedMutex()
@@ -29,10 +29,10 @@ final class UseLog: Sendable {
     init(_ context: NodeContext) throws {
         access = context.access
         files = try UseFiles(context)
-        migration = RetryQueue("study-uses-migration", context.services)
     }
 
     func record(_ participants: Participants, query: Digest, isExport: Bool) async throws {
+        try await gate.pass()
         let study = participants.study
         var use = WireStudyUse()
         use.study = study.id.bytes.field
@@ -94,7 +94,8 @@ final class UseLog: Sendable {
     // MARK: Files
 
     private func withContents<Result>(_ body: (inout Contents) throws -> Result) throws -> Result {
-        try contents.withLock { kept in
+        try gate.requireOpen()
+        return try contents.withLock { kept in
             if kept?.revision != files.revision { kept = nil }
             // After a failed write, only the disk knows whether the file is there.
             var contents = try kept.take() ?? read()
@@ -114,27 +115,19 @@ final class UseLog: Sendable {
     }
 }
 
-extension UseLog: PrimaryWorker {
-    func run(_ environment: WorkerEnvironment) async {
-        await migration.run(startingWith: [true]) { _ in
-            try await BlockingPool.run {
-                try self.contents.withLock { _ in try self.files.migrate() }
-            }
-        }
-    }
-}
-
 extension UseLog: ErasureParticipant {
     /// Takes erased Patients out of all uses.
     func erase(_ records: [Identifier], for erasure: Digest) throws {
         let index = access.records.index
         let subjects = try records.filter { try index.current(record: $0)?.type == "Patient" }
             .compactMap(index.subject(of:))
-        guard !subjects.isEmpty else { return }
-        let isPrimary = access.services.all((any NodeRole).self).allSatisfy(\.isPrimary)
+        // A replica gets the files from its primary.
+        guard !subjects.isEmpty, access.services.all((any NodeRole).self).allSatisfy(\.isPrimary)
+        else { return }
+        try gate.requireOpen()
         try contents.withLock { kept in
             kept = nil
-            try files.rewrite(isPrimary: isPrimary) { use in
+            try files.rewrite { use in
                 let study = try Identifier(field: use.study, of: "study")
                 let marks = try subjects.map {
                     ResearchToken.mark(try ResearchToken.choice($0, study))
@@ -151,6 +144,7 @@ extension UseLog: ErasureParticipant {
 extension UseLog: DeferredAuditSource {
     /// One event for each study, day and kind of use, so that research buries no other read.
     func enterEvents(of subject: Identifier) async throws {
+        try await gate.pass()
         let turn = await turns.take(["\(subject)"])
         defer { turn.end() }
         let all = try uses(of: subject)

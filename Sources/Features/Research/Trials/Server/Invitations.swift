@@ -9,8 +9,6 @@ enum TrialStatus: String, CaseIterable, Codable, Sendable {
 
 /// This member's invitations. No study's query or extract reaches them.
 final class Invitations: Sendable {
-    static let formerFolder = StoreDeclaration("trial-invitations", .legacy)
-
     struct Invitation: PatientRecordValue {
         static let kind = "trial-invitation"
 
@@ -36,14 +34,11 @@ final class Invitations: Sendable {
     }
 
     private let access: AccessControl
-    private let store: PatientRecordStore<Invitation>
+    let store: PatientRecordStore<Invitation>
 
-    init(_ context: NodeContext) throws {
+    init(_ context: NodeContext) {
         access = context.access
         store = PatientRecordStore(context)
-        try store.migrate(Self.formerFolder, context) { [store] (_, invitation: Invitation) in
-            try await store.adopt(invitation)
-        }
     }
 
     private var studies: StudyService { access.services[StudyService.self] }
@@ -113,7 +108,7 @@ final class Invitations: Sendable {
 
 extension Invitations: RecordNoticeSource {
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
-        guard !reader.request.own.isEmpty, await store.isReady() else { return [] }
+        guard !reader.request.own.isEmpty, await store.gate.isOpen() else { return [] }
         var isInvited = false
         for subject in reader.request.own where !isInvited {
             isInvited = try await !store.all(ofSubject: subject).isEmpty

@@ -31,7 +31,7 @@ extension CorrectionHandler {
         let caller = try caller
         guard caller.member == node.identity.member,
             caller.roles.contains(where: Permissions.readers.contains),
-            await node.access.correctionRequests.isReady()
+            await node.access.correctionRequests.store.gate.isOpen()
         else { return nil }
         let reader = try reader
         let requests = node.access.correctionRequests
@@ -89,7 +89,7 @@ extension CorrectionHandler {
         let provenances = row.version > 1 ? try await reader.corrections.provenances(of: [row]) : []
         let history = try provenances.reversed().compactMap(CorrectionNote.init)
         let mayCorrect = try reader.corrections.mayCorrect(row)
-        guard await node.access.correctionRequests.isReady() else { return nil }
+        guard await node.access.correctionRequests.store.gate.isOpen() else { return nil }
         let requests = try await node.access.correctionRequests.unanswered {
             $0.record == row.record && (mayCorrect || $0.person == caller.person)
         }

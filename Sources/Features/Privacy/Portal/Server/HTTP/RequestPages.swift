@@ -137,7 +137,7 @@ extension PortalHandler {
 
     /// Open requests for those who can answer them, a clinician's own, and the officer's report.
     func requestSections() async throws -> [PageSection] {
-        guard await node.recordsRequests.isReady() else { return [] }
+        guard await node.recordsRequests.store.gate.isOpen() else { return [] }
         let shown = try await node.recordsRequests.all(for: reader).filter {
             $0.party == .requester || $0.isAwaited
         }

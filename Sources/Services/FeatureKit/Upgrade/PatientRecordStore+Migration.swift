@@ -3,7 +3,6 @@ import FoundationEssentials
 package import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import Ordering
 import RecordStore
 import Vault
 
@@ -18,7 +17,7 @@ extension PatientRecordStore {
     ///   - move: stores a file's values with `adopt`. After a crash it gets the file again.
     ///   - finish: called once all files are moved.
     package func migrate<Old: Codable & Sendable>(
-        _ declaration: StoreDeclaration, _ context: NodeContext,
+        _ migration: DataMigration, from declaration: StoreDeclaration, _ context: NodeContext,
         move: @escaping @Sendable (Identifier, Old) async throws -> Void,
         finish: @escaping @Sendable () throws -> Void = {}
     ) throws {
@@ -28,24 +27,17 @@ extension PatientRecordStore {
             try folder.removeLegacyFolder()
         }
         guard try !folder.names().isEmpty else { return try end() }
-        if isWritable { migration.change { $0 = .running } }
-        context.services.add(
-            MigrationWorker(
-                path: declaration.path, state: migration, isPrimary: { isWritable },
-                queue: RetryQueue("migrate-\(Value.kind)", context.services)
-            ) { [migration] in
-                var damage: NodeError?
-                for name in try folder.names() {
-                    do {
-                        if let old = try folder.read(name) { try await move(name, old) }
-                        try folder.remove(name)
-                    } catch let error as NodeError where error.code == .damaged { damage = error }
-                }
-                migration.change { $0 = .done }
-                if let damage { throw damage }
-                try end()
-            }, as: (any BackgroundWorker).self, (any ErasureParticipant).self,
-            (any HealthSource).self)
+        context.migrator.atPrimary(migration, old: (declaration.path, gate)) {
+            var damage: NodeError?
+            for name in try folder.names() {
+                do {
+                    if let old = try folder.read(name) { try await move(name, old) }
+                    try folder.remove(name)
+                } catch let error as NodeError where error.code == .damaged { damage = error }
+            }
+            if let damage { throw damage }
+            try end()
+        }
     }
 
     /// Stores a value of an earlier release, unless its patient or a source was erased.
@@ -69,39 +61,6 @@ extension PatientRecordStore {
             return try await write(value, as: record, after: nil).record
         } catch let error as NodeError where error.code == .gone {
             return nil
-        }
-    }
-}
-
-private struct MigrationWorker: PrimaryWorker, ErasureParticipant, HealthSource {
-    let path: String
-    let state: Watched<MigrationState>
-    let isPrimary: @Sendable () -> Bool
-    let queue: RetryQueue<Int>
-    let work: @Sendable () async throws -> Void
-
-    var healthWarnings: [String] {
-        guard !isPrimary() else { return [] }
-        return ["no erasure reaches this replica's folder \(path) of an earlier release; delete it"]
-    }
-
-    func confirmErased() throws {
-        guard state.withLock({ $0 != .done }) else { return }
-        throw ErasurePending("the folder \(path) of an earlier release is not converted yet")
-    }
-
-    func run(_ environment: WorkerEnvironment) async {
-        state.change { $0 = .running }
-        await queue.retry(0) {
-            do {
-                guard environment.servesRecords() else {
-                    throw NodeError(.unavailable, "the node has not caught up with the ledger yet")
-                }
-                try await work()
-            } catch {
-                state.change { if $0 == .running { $0 = .failing } }
-                throw error
-            }
         }
     }
 }

@@ -1,0 +1,38 @@
+import CairnKit
+import StudiesContract
+
+/// 0.5.0 kept the uses in files with names and an encryption of their own.
+extension UseLog {
+    private static let formerName = "study-uses"
+    /// It is backed up until it is empty, and restored from old backups.
+    static let formerFolder = BackupFolder(formerName, precedesChain: true)
+    /// Eight bytes each for 30 million patients.
+    private static let formerBytesMax = 256 << 20
+
+    func addMigration(_ context: NodeContext) throws {
+        let folder = "\(context.configuration.directory.path)/\(Self.formerName)"
+        guard FileSystem.exists(folder), try !FileSystem.names(in: folder).isEmpty else { return }
+        let seal = AccessSeal(context.identity)
+        context.migrator.atPrimary(.studyUses, old: (Self.formerName, gate)) { [files] in
+            try await BlockingPool.run {
+                for number in try FileSystem.names(in: folder).compactMap({ UInt64($0) }) {
+                    let path = "\(folder)/\(number)"
+                    let file = try FileSystem.read(path, limitBytes: Self.formerBytesMax)
+                    try files.write(try Self.open(file, number, seal))
+                    try FileSystem.remove(path)
+                }
+            }
+        }
+    }
+
+    /// Each use builds on the one before, so nothing is read while one is missing.
+    private static func open(_ file: [UInt8], _ number: UInt64, _ seal: AccessSeal) throws
+        -> WireStudyUse
+    {
+        do { return try UseFiles.decode(try seal.open(file, number: number | 1 << 62)) } catch {
+            throw NodeError(
+                .unavailable, "the file \(formerName)/\(number) cannot be decrypted",
+                hint: "restore it to the node's data directory from a backup")
+        }
+    }
+}
