@@ -68,7 +68,7 @@ package enum RoleMark {
 
     /// Whether the version that has these entries may state a diagnosis.
     ///
-    /// Cairn 0.5.0 indexed no marks, and a deletion has none. Only the type can rule it out then.
+    /// A deletion has no marks, nor has a record that awaits reindexing. Only the type tells then.
     package static func mayStateDiagnosis(_ entries: [SearchEntry], type: String) -> Bool {
         guard entries.contains(where: { $0.parameter == writer }) else {
             return !withoutReasons.contains(type)

@@ -65,28 +65,6 @@ struct DocumentImporter: Importer {
         return item
     }
 
-    /// The patient's entries of a summary that was loaded like any other Bundle, as 0.4.0 did.
-    private static func entriesUnderOwnIDs(_ document: ClinicalDocument, _ context: ImportContext)
-        async throws -> [String]
-    {
-        let reader = context.reader
-        let index = context.reader.records.index
-        guard let subject = try context.existing.flatMap({ try index.subject(of: $0.record) })
-        else { return [] }
-        func stored(_ reference: String) throws -> VersionRow? {
-            guard case .relative(let type, let id, _) = ReferenceTarget(reference),
-                let found = try index.found(type: type, fhirID: id), !found.row.deleted,
-                found.data.subject == subject, try reader.knows(found)
-            else { return nil }
-            return found.row
-        }
-        guard let row = try document.ownReferences.first.flatMap(stored) else { return [] }
-        // Some senders give each summary of a patient the same ids.
-        let composition = try await reader.records.open(row).parsed()
-        guard composition["date"]?.string == document.date else { return [] }
-        return try document.ownReferences.filter { try stored($0) != nil }
-    }
-
     /// An entry that an earlier document created is not written again: staff may have corrected or
     /// deleted it.
     private static func entry(

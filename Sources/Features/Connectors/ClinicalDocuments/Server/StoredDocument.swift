@@ -53,22 +53,6 @@ struct StoredDocument {
         order = (writtenMs ?? arrivalMs, lineage.version ?? 0, arrivalMs)
     }
 
-    /// 0.5.0 stored no lineage.
-    private static func reread(_ json: JSONView, _ records: Records) async throws
-        -> DocumentLineage?
-    {
-        let url = json["content"]?.first?["attachment"]?["url"]?.filled
-        guard let id = url.flatMap(Attachments.file(at:))?.id, let patient = json.patient,
-            try records.index.current(type: "Binary", fhirID: id)?.deleted == false
-        else { return nil }
-        let file = try await records.file(id: id)
-        guard file.sizeBytes <= IntakeService.fileBytesMax else { return nil }
-        let stored = try await records.head(of: file, bytes: file.sizeBytes)
-        let bytes = file.sidecar.form.isFile ? stored : try BinaryJSON.content(stored).bytes
-        return ClinicalDocument.Format(recognising: bytes)
-            .flatMap { try? ClinicalDocument(bytes, format: $0) }?.lineage(of: patient)
-    }
-
     /// Whether an entry is in its list of allergies, problems or payers.
     func lists(_ entry: ReconciledRecord) -> Bool {
         entry.type != "Condition" || lineage.problems.contains(entry.reference)

@@ -11,7 +11,7 @@ enum InsuranceJob: Hashable, Sendable {
     case catchUp(Identifier)
     /// A Claim or Coverage may have been erased.
     case erase
-    /// Claims whose files are of release 0.5.0.
+    /// Claims for `CaseRefiler`.
     case refile([Identifier])
 }
 

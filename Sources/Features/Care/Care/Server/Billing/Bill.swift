@@ -8,10 +8,6 @@ enum InvoiceMark {
     static let number = "urn:cairn:invoice-number"
     /// The extension that holds one `CashEntry`.
     static let entry = "urn:cairn:cash-entry"
-    /// The extensions of the one payment that Cairn 0.7.0 recorded.
-    static let paid = "urn:cairn:paid"
-    static let method = "urn:cairn:payment-method"
-    static let cashier = "urn:cairn:cashier"
 }
 
 /// A line of the cash book.
@@ -85,20 +81,7 @@ struct CashEntry {
                 day: entry.mark("day")?.string, person: entry.mark("person")?["display"]?.string,
                 reason: entry.mark("reason")?.string)
         }
-        guard let time = LocalTime(json.mark(InvoiceMark.paid)?.string), let total = invoice.total
-        else { return entries }
-        let method = json.mark(InvoiceMark.method)?.string
-        let payment = CashEntry(
-            kind: .payment, amount: total, method: method, ms: time.ms,
-            person: json.mark(InvoiceMark.cashier)?.string)
-        guard entries.isEmpty, invoice.reading.state == "cancelled" else {
-            return [payment] + entries
-        }
-        // Cairn 0.7.0 refunded an invoice by cancelling it.
-        let refund = CashEntry(
-            kind: .refund, amount: total, method: method, ms: invoice.stored.row.lastUpdatedMs,
-            reason: json["cancelledReason"]?.string)
-        return [payment, refund]
+        return earlierEntries(in: invoice, before: entries) + entries
     }
 }
 
@@ -227,9 +210,7 @@ struct CashBookRule: WriteRuleSource {
             .fhirId(anyOf: [id]),
             .token(parameter: "identifier", anyOf: [.system(InvoiceMark.number)]),
         ]
-        return try [InvoiceMark.entry, InvoiceMark.paid].contains {
-            !resource.extensions($0).isEmpty
-        }
+        return try !resource.extensions(InvoiceMark.entry).isEmpty || CashEntry.hasEarlier(resource)
             || !index.rows(IndexQuery(type: type, clauses: numbered, limit: 1), in: .whole).isEmpty
     }
 }
@@ -240,7 +221,7 @@ extension [CashEntry] {
 }
 
 extension CareRecord {
-    fileprivate var total: Money? { Money(json["totalGross"]) }
+    var total: Money? { Money(json["totalGross"]) }
     fileprivate var invoiceNumber: String? {
         json.items("identifier").first { $0["system"]?.string == InvoiceMark.number }?["value"]?
             .filled
@@ -249,5 +230,5 @@ extension CareRecord {
 
 extension JSONView {
     /// The value of an extension.
-    fileprivate func mark(_ url: String) -> JSONView? { extensions(url).first?.choiceValue?.value }
+    func mark(_ url: String) -> JSONView? { extensions(url).first?.choiceValue?.value }
 }

@@ -29,8 +29,6 @@ struct RecordFinder {
     private static let candidatesMax = 100
     /// The limit on samples of one order and test. Further samples are found by their time alone.
     private static let samplesMax = 8
-    /// The latest messages about a record that are read to date it.
-    private static let originalsMax = 16
     /// The authority of the numbers that outgoing messages make of FHIR ids.
     private static let ownAuthority = ":CAIRN"
 
@@ -132,25 +130,6 @@ struct RecordFinder {
             found.append(record)
         }
         return try await dated(found)
-    }
-
-    /// Gives records of Cairn 0.5.0 the sender and the time of the messages that they came from.
-    @discardableResult
-    func dated(_ all: [ReconciledRecord]) async throws -> [ReconciledRecord] {
-        for record in all where record.isUndated {
-            guard let row = record.row else { continue }
-            let sources = try await MessageArchive(step.reader).messages(
-                stating: row, atMost: Self.originalsMax
-            )
-            .map { Source($0, zone) }
-            guard let first = sources.first else { continue }
-            let source = Source(
-                sender: sources.allSatisfy { $0.sender == first.sender } ? first.sender : "",
-                time: sources.reduce(first.time) { $1.time.latest($0) })
-            record.backdate(
-                to: row.type == "DiagnosticReport" ? source.issuing(record.content) : source)
-        }
-        return all
     }
 }
 
