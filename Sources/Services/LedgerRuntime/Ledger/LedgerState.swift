@@ -40,10 +40,6 @@ package struct LedgerState: Sendable {
         try ContractVersions.table(overlay)
     }
 
-    /// Whether all members' nodes accept the newest fields; earlier releases refuse messages or
-    /// terms with unknown fields.
-    package func takesNewFields() throws -> Bool { try ContractVersions.isStrict(overlay) }
-
     /// Whether the ledger takes commitments to resources by their elements.
     package func takesElements() throws -> Bool {
         try ContractVersions.isActive(

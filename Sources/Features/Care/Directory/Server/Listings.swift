@@ -248,7 +248,7 @@ package final class Listings: Sendable {
                 .prefix(Listings.peopleMax).compactMap(Listings.wire)
         }
         wire.teams = try await directory.ownTeams().prefix(Listings.teamsMax).map(Listings.wire)
-        if try records.state.takesNewFields() { wire.address = own.withLock { $0.address } }
+        wire.address = own.withLock { $0.address }
         // An unchanged listing is signed again after a key change, because peers reject the old
         // key. So is the first listing after a start: it may have a new address but the same height
         // as the listing that peers have.

@@ -87,8 +87,7 @@ package final class Consents: Sendable {
         terms.speaker = person.bytes.field
         terms.legal = speaker.legal
         terms.untouched = speaker.except.codes
-        // Terms go to the grantee whole, and an earlier release would refuse this field.
-        if try grantee == member || records.state.takesNewFields() { terms.stated = draft.stated }
+        terms.stated = draft.stated
         guard !draft.forbids || !draft.reachesOthers(from: member) || terms.mayForbidOthers else {
             throw NodeError(
                 .unprocessable,

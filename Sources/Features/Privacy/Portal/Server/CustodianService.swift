@@ -154,10 +154,8 @@ private struct Custodian {
     /// Prepares a consent for each of the asker's Patients that is not connected yet.
     func connect(_ question: PortalCall.Connecting) async throws -> PortalCall.Prepared {
         let signer = try ownKeyHolder(question)
-        guard let token = Digest(hex: question.token), try access.state.takesNewFields() else {
-            throw NodeError(
-                .unprocessable, "this network's contract versions do not support connections",
-                hint: "its members can activate the newest versions")
+        guard let token = Digest(hex: question.token) else {
+            throw NodeError(.badRequest, "the connection's token is malformed")
         }
         let linked = try await links.accounts(of: question.person, at: home)
         let callers = try linked.compactMap(caller) + [signer].compactMap(\.self)

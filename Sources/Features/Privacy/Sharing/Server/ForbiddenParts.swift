@@ -19,11 +19,8 @@ struct ForbiddenParts {
 
     private init() { isAll = true }
 
-    /// - Parameters:
-    ///   - objections: the objections that are in force.
-    ///   - tellsParts: whether the other node supports partial objections. If not, any objection
-    ///     forbids the whole share.
-    init(_ objections: [AccessRule], of given: ShareSender.Given, tellsParts: Bool) {
+    /// - Parameter objections: the objections that are in force.
+    init(_ objections: [AccessRule], of given: ShareSender.Given) {
         let purposes = given.rule.provision.purposes
         for rule in objections.sorted(by: { $0.source < $1.source }) {
             if rule.records.isEmpty, rule.isToAll(for: purposes) {
@@ -41,7 +38,7 @@ struct ForbiddenParts {
         }
         guard
             parts.filter(\.records.isEmpty).sizeBytes > ForbiddenParts.partsBytesMax
-                || parts.sizeBytes > (tellsParts ? ShareReceiver.forbiddenBytesMax / 2 : 0)
+                || parts.sizeBytes > ShareReceiver.forbiddenBytesMax / 2
         else { return }
         // Objections this large forbid the whole share, so that they delay no other patient's.
         isAll = true

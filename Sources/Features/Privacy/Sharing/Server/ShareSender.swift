@@ -193,9 +193,7 @@ package final class ShareSender: Sendable {
     }
 
     private func forbidden(_ all: [AccessRule], of given: Given) throws -> ForbiddenParts {
-        ForbiddenParts(
-            all.filter { $0.isInForce(atMs: clock()) }, of: given,
-            tellsParts: try all.isEmpty || state.takesNewFields())
+        ForbiddenParts(all.filter { $0.isInForce(atMs: clock()) }, of: given)
     }
 
     /// A share's patient. If only the Patient was erased, changes to the other records are still
