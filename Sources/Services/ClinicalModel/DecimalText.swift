@@ -1,33 +1,15 @@
-package import FHIR
+import FHIR
+package import FHIRPath
 import Localization
 
-/// A decimal number that keeps the precision with which it was typed.
-package struct DecimalText: Sendable, JSONWritable {
-    /// In JSON's notation.
-    package let text: String
-    package let value: Double
-
+/// Decimal numbers in forms, where a point or a comma may also group thousands.
+package enum DecimalText {
     /// Follows a number whose separator could be taken for thousands. The word is Spanish as well.
     private static let decimalNote = " (decimal)"
 
-    /// Reads "36.6", "36,6" or "3.125 (decimal)". Refuses "1,250", which may mean two numbers a
-    /// thousand times apart.
-    package init?(typed: String) {
-        let (digits, isDecimal) = Self.withoutNote(typed)
-        let mark = digits.contains(",") ? TypedNumber.comma : TypedNumber.point
-        // A field takes no comparator, exponent or groups of thousands.
-        guard digits.wholeMatch(of: /-?0*[0-9]{0,12}(?:[.,][0-9]{1,12})?/) != nil,
-            let number = TypedNumber(digits),
-            isDecimal || mark == TypedNumber.point || !number.mayBeThousands,
-            let text = number.decimal(usual: mark), let value = Double(text)
-        else { return nil }
-        self.text = text
-        self.value = value
-    }
-
     /// Strips the "(decimal)" note. The note is ignored after a trailing zero: the decimal 1.000
     /// needs none, so it may be a thousand that was typed over a prefilled number.
-    private static func withoutNote(_ typed: String) -> (digits: String, isDecimal: Bool) {
+    fileprivate static func withoutNote(_ typed: String) -> (digits: String, isDecimal: Bool) {
         let digits = typed.replacing(/(?i) *\(?decimal\)?$/, with: "")
         return (digits, digits != typed && !digits.hasSuffix("0"))
     }
@@ -41,7 +23,7 @@ package struct DecimalText: Sendable, JSONWritable {
     }
 
     /// Why a form must refuse "1.250" in this language; `nil` for a number with one meaning.
-    /// `init` does not ask, because it also reads stored values.
+    /// `ExactDecimal(typed:)` does not ask, because it also reads stored values.
     package static func ambiguity(_ typed: String) -> String? {
         let (digits, isDecimal) = withoutNote(typed)
         guard isAmbiguous(digits), !isDecimal else { return nil }
@@ -63,7 +45,20 @@ package struct DecimalText: Sendable, JSONWritable {
         guard isAmbiguous(digits) else { return digits }
         return digits.hasSuffix("0") ? digits.replacing(/\.?0+$/, with: "") : digits + decimalNote
     }
+}
 
-    package var isEmptyJSON: Bool { false }
-    package func write(to writer: inout JSONWriter) { writer.raw(text.utf8) }
+extension ExactDecimal {
+    /// Reads "36.6", "36,6" or "3.125 (decimal)". Refuses "1,250", which may mean two numbers a
+    /// thousand times apart.
+    package init?(typed: String) {
+        let (digits, isDecimal) = DecimalText.withoutNote(typed)
+        let mark = digits.contains(",") ? TypedNumber.comma : TypedNumber.point
+        // A field takes no comparator, exponent or groups of thousands.
+        guard digits.wholeMatch(of: /-?0*[0-9]{0,12}(?:[.,][0-9]{1,12})?/) != nil,
+            let number = TypedNumber(digits),
+            isDecimal || mark == TypedNumber.point || !number.mayBeThousands,
+            let text = number.decimal(usual: mark)
+        else { return nil }
+        self.init(text)
+    }
 }

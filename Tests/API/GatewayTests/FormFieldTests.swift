@@ -11,7 +11,7 @@ import Testing
         ("٣", nil),
     ])
     func aDecimalKeepsItsPrecisionOrIsRefused(typed: String, json: String?) {
-        #expect(DecimalText(typed: typed)?.text == json)
+        #expect(ExactDecimal(typed: typed)?.description == json)
     }
 
     @Test(arguments: [
@@ -29,7 +29,7 @@ import Testing
             #expect(prefilled == "3.125 (decimal)")
             for typed in [prefilled, "3,125 Decimal"] {
                 #expect(field.problem(with: [typed]) == nil)
-                #expect(DecimalText(typed: typed)?.text == "3.125")
+                #expect(ExactDecimal(typed: typed)?.description == "3.125")
             }
             for typed in ["3.125", "3,125", "1.000 (decimal)", "1,250 decimal", "decimal"] {
                 #expect(field.problem(with: [typed]) != nil, "\(typed)")

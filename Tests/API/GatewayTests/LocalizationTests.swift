@@ -80,7 +80,7 @@ import Testing
     func aTypedNumberIsRightOrRefused(typed: String, json: String?) {
         let fields = [Field("dose", "Dose", .number(0...1e6)), Field("note", "Note")]
         let values = FormValues(["dose": [typed], "note": [typed]]).withASCIIDigits(in: fields)
-        #expect(values.number("dose")?.text == json && values["note"] == typed)
+        #expect(values.number("dose")?.description == json && values["note"] == typed)
         #expect(values.errors(in: fields).isEmpty == (json != nil))
     }
 }

@@ -88,7 +88,7 @@ package struct Field: Sendable {
         case .lines: return Field.problem(text: value, allowsLines: true)
         case .number(let range, let unit):
             if let ambiguity = DecimalText.ambiguity(value) { return ambiguity }
-            if let number = DecimalText(typed: value), range.contains(number.value) { return nil }
+            if let number = ExactDecimal(typed: value), range.contains(number.double) { return nil }
             let bounds = [range.lowerBound, range.upperBound].map { bound in
                 Int(exactly: bound).map { "\($0)" } ?? "\(bound)"
             }

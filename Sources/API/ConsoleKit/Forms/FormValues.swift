@@ -95,8 +95,8 @@ package struct FormValues: Sendable {
     package func list(_ name: String) -> [String] { values[name] ?? [] }
 
     /// The value of a numeric field.
-    package func number(_ name: String) -> DecimalText? {
-        self[name].flatMap(DecimalText.init(typed:))
+    package func number(_ name: String) -> ExactDecimal? {
+        self[name].flatMap(ExactDecimal.init(typed:))
     }
 
     /// The value of a file field, which the page's script sends in base64url.

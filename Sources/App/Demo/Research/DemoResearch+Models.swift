@@ -10,7 +10,7 @@ extension DemoResearch {
                 "models",
                 [
                     "outcome": "Type 2 diabetes=Condition?code=44054006",
-                    "covariates": [age, "39156-5@24..34"], "epsilon": DecimalText(typed: "0.75"),
+                    "covariates": [age, "39156-5@24..34"], "epsilon": ExactDecimal(typed: "0.75"),
                     "rounds": 4,
                 ])
         }

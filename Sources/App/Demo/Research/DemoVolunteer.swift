@@ -90,7 +90,7 @@ struct DemoVolunteer {
                 "status": "final", "code": DemoResearch.concept("http://loinc.org", code, name),
                 "subject": subject, "effectiveDateTime": setup.day(-30),
                 "valueQuantity": JSONObject([
-                    "value": DecimalText(typed: "\(tenths / 10).\(tenths % 10)"), "unit": unit,
+                    "value": ExactDecimal(typed: "\(tenths / 10).\(tenths % 10)"), "unit": unit,
                     "system": "http://unitsofmeasure.org", "code": unit,
                 ]),
             ])

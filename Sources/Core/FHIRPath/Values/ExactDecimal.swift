@@ -1,7 +1,9 @@
+package import FHIR
+
 /// A decimal number of up to 37 significant digits that keeps its trailing zeros.
 ///
 /// Sums and products are exact while they fit. `==` compares values: 1.0 equals 1.00.
-package struct ExactDecimal: Sendable, Comparable, CustomStringConvertible {
+package struct ExactDecimal: Sendable, Comparable, CustomStringConvertible, JSONWritable {
     /// The sum of two such coefficients still fits 128 bits.
     static let digitsMax = 37
     /// Largest accepted power of ten, either way; it bounds the length of a printed number.
@@ -69,6 +71,11 @@ package struct ExactDecimal: Sendable, Comparable, CustomStringConvertible {
         }
         return isNegative ? "-" + digits : digits
     }
+
+    /// The nearest `Double`.
+    package var double: Double { Double(description) ?? .nan }
+
+    package func write(to writer: inout JSONWriter) { writer.raw(description.utf8) }
 
     var isZero: Bool { coefficient == 0 }
     var isInRange: Bool { abs(scale) <= Self.exponentMax }

@@ -8,7 +8,7 @@ package struct Dosage: Sendable {
     /// A code with its words.
     package typealias Option = (value: String, label: String)
 
-    private var amount: DecimalText?
+    private var amount: ExactDecimal?
     private var unit: (name: String, ucum: String?)?
     private var route: Option?
     private var frequency: Frequency?
@@ -69,9 +69,9 @@ package struct Dosage: Sendable {
     /// - Throws: `Fault` for an incomplete or contradictory dosage.
     package init(_ entry: Entry, isRequired: Bool) throws(Fault) {
         // "5.0" is misread as 50.
-        amount = entry.dose.flatMap(DecimalText.init(typed:)).flatMap { typed in
-            typed.text.contains(".")
-                ? DecimalText(typed: typed.text.replacing(/\.?0+$/, with: "")) : typed
+        amount = entry.dose.flatMap(ExactDecimal.init(typed:)).flatMap { typed in
+            typed.description.contains(".")
+                ? ExactDecimal(typed: typed.description.replacing(/\.?0+$/, with: "")) : typed
         }
         unit = Self.units.first { $0.name == entry.unit }
         route = Self.routes.first { $0.value == entry.route }
@@ -113,7 +113,7 @@ package struct Dosage: Sendable {
         let rule = step["timing"]?["repeat"]
         let often =
             rule?["count"]?.integer == 1 ? Frequency.once.words() : DosageText.frequency(rule)
-        amount = dose?.digits.flatMap(DecimalText.init(typed:))
+        amount = dose?.digits.flatMap(ExactDecimal.init(typed:))
         unit = Self.units.first { $0.name == dose?.unit }
         route = Self.routes.first { $0.value == step["route"]?.code }
         frequency = Self.frequencies.first { $0.words() == often }
@@ -235,7 +235,7 @@ extension Dosage {
             isAsNeeded: parts.4 != nil,
             days: parts.5.flatMap { Int($0) }.map { $0 * (parts.6?.first == "w" ? 7 : 1) },
             directions: halves.dropFirst().first.map { String($0.drop(while: \.isWhitespace)) })
-        guard let dose = DecimalText(typed: String(parts.1)), Self.amounts.contains(dose.value),
+        guard let dose = ExactDecimal(typed: String(parts.1)), Self.amounts.contains(dose.double),
             entry.days.map(Self.durations.contains) ?? true,
             let read = try? Dosage(entry, isRequired: false)
         else { return }
@@ -279,7 +279,7 @@ extension Dosage {
     package static func entry(of resource: JSONView) -> Entry {
         let old = inEnglish { Dosage(resource: resource) }
         return Entry(
-            dose: old.amount.map { DecimalText.editable($0.text) }, unit: old.unit?.name,
+            dose: old.amount.map { DecimalText.editable($0.description) }, unit: old.unit?.name,
             route: old.route?.value, frequency: old.frequency?.code, isAsNeeded: old.isAsNeeded,
             days: old.days, directions: old.directions)
     }

@@ -99,14 +99,14 @@ struct Amendment {
     private func requireFitting(_ code: String, _ typed: String?) throws {
         let ranges = resource.items("referenceRange")
         guard let (comparator, number) = typed.flatMap(EditableValue.bounded),
-            comparator != nil || number.text != resource.quantity("valueQuantity")?.digits,
+            comparator != nil || number.description != resource.quantity("valueQuantity")?.digits,
             ranges.count == 1
         else { return }
         let bounds = ["low", "high"].map { ranges[0].quantity($0)?.value }
         guard bounds.contains(where: { $0 != nil }) else { return }
         let value =
             comparator == "<"
-            ? number.value.nextDown : comparator == ">" ? number.value.nextUp : number.value
+            ? number.double.nextDown : comparator == ">" ? number.double.nextUp : number.double
         let (place, fitting): (String, Set<String>) =
             value < bounds[0] ?? -.infinity
             ? ("below", ["L", "LL", "A", "AA"])

@@ -138,9 +138,9 @@ struct EditableValue {
     }
 
     /// Reads "4.2" or ">10".
-    static func bounded(_ typed: String) -> (comparator: String?, number: DecimalText)? {
+    static func bounded(_ typed: String) -> (comparator: String?, number: ExactDecimal)? {
         let sign = ["<=", ">=", "<", ">"].first(where: typed.hasPrefix)
-        return DecimalText(typed: String(typed.dropFirst(sign?.count ?? 0).drop { $0 == " " }))
+        return ExactDecimal(typed: String(typed.dropFirst(sign?.count ?? 0).drop { $0 == " " }))
             .map { (sign, $0) }
     }
 
@@ -157,7 +157,7 @@ struct EditableValue {
             guard let (sign, number) = EditableValue.bounded(typed) else {
                 throw FormError(field.name, "Enter a number such as 4.2, <0.1 or >500.")
             }
-            guard sign != nil || number.text != field.initial else { return [] }
+            guard sign != nil || number.description != field.initial else { return [] }
             let comparator = "/" + (path.dropLast() + ["comparator"]).joined(separator: "/")
             return [.replace(pointer, number)]
                 + (isBound || sign != nil ? [.set(comparator, sign)] : [])

@@ -211,7 +211,7 @@ struct ResultEntry {
 extension Analyte {
     fileprivate func quantity(_ digits: String, _ comparator: String? = nil) -> JSONObject {
         JSONObject([
-            "value": DecimalText(typed: digits), "comparator": comparator, "unit": unit,
+            "value": ExactDecimal(typed: digits), "comparator": comparator, "unit": unit,
             "system": "http://unitsofmeasure.org", "code": ucum,
         ])
     }

@@ -178,10 +178,10 @@ struct Item {
         }
         switch type {
         case .boolean: return answer("valueBoolean", Bool(text))
-        case .decimal: return answer("valueDecimal", DecimalText(typed: text))
+        case .decimal: return answer("valueDecimal", ExactDecimal(typed: text))
         case .integer: return answer("valueInteger", Int(text))
         case .quantity:
-            guard let number = DecimalText(typed: text) else { return nil }
+            guard let number = ExactDecimal(typed: text) else { return nil }
             let unit = units.first { units.count == 1 || $0.words == unit }
             return answer("valueQuantity", unit.map { JSONObject.measure(number, in: $0) })
         case .date: return answer("valueDate", text)

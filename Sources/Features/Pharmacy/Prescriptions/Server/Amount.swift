@@ -11,23 +11,14 @@ struct Amount: Equatable, Sendable, CustomStringConvertible {
 
     /// `nil` unless the text follows `rule`.
     init?(text: String) {
-        let parts = text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-        guard (1...2).contains(parts.count),
-            parts.allSatisfy({ !$0.isEmpty && $0.allSatisfy { (0x30...0x39).contains($0) } })
+        guard text.allSatisfy({ $0.isNumber || $0 == "." }), let number = ExactDecimal(text),
+            number == number.rescaled(to: 3), let value = (number * ExactDecimal(1_000)).integer,
+            (1...PrescriptionContract.quantityMax).contains(UInt64(value))
         else { return nil }
-        let fraction = (parts.count == 2 ? Array(parts[1]) : []) + Array("000".utf8)
-        guard fraction.dropFirst(3).allSatisfy({ $0 == 0x30 }),
-            let value = UInt64(String(decoding: parts[0] + fraction.prefix(3), as: UTF8.self)),
-            (1...PrescriptionContract.quantityMax).contains(value)
-        else { return nil }
-        thousandths = value
+        thousandths = UInt64(value)
     }
 
-    var description: String {
-        var fraction = String(1_000 + thousandths % 1_000).dropFirst()
-        while fraction.last == "0" { fraction.removeLast() }
-        return "\(thousandths / 1_000)" + (fraction.isEmpty ? "" : ".\(fraction)")
-    }
+    var description: String { "\(ExactDecimal(Int64(clamping: thousandths), places: 3).trimmed)" }
 
     /// With its unit, if there is one.
     func words(_ unit: String?) -> String { description + (unit.map { " \($0)" } ?? "") }
@@ -38,7 +29,7 @@ extension Amount {
     init?(typed: String) {
         let text = Local.asciiDigits(typed)
         guard DecimalText.ambiguity(text) == nil else { return nil }
-        self.init(text: DecimalText(typed: text)?.text ?? "")
+        self.init(text: ExactDecimal(typed: text)?.description ?? "")
     }
 
     /// Like `words`, in the reader's language.

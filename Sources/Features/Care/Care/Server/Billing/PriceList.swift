@@ -58,7 +58,7 @@ extension FormValues {
     /// The value of a number field.
     func money(_ name: String, in currency: String) throws -> Money? {
         guard let number = number(name) else { return nil }
-        do { return try Money(typed: number.text, currency: currency) } catch {
+        do { return try Money(typed: number.description, currency: currency) } catch {
             let example = Money(minor: 1_250, currency: currency).decimalText
             throw FormError(
                 name,

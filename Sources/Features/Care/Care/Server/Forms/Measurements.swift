@@ -42,7 +42,7 @@ private struct VitalSign {
     /// The BMI is not stored. It only serves to detect a weight and a height that do not fit
     /// together.
     static func bodyMassIndex(_ values: FormValues) -> JSONObject? {
-        guard let kg = values.number("weight")?.value, let cm = values.number("height")?.value,
+        guard let kg = values.number("weight")?.double, let cm = values.number("height")?.double,
             cm >= 1
         else { return nil }
         return JSONObject([
@@ -216,7 +216,7 @@ extension Chart {
     }
 
     fileprivate func compareWeight(_ values: FormValues) async throws {
-        guard let kg = values.number("weight")?.value, let time = values["time"] else { return }
+        guard let kg = values.number("weight")?.double, let time = values["time"] else { return }
         let earlier = try await handler.ownRecords(
             "Observation", of: patient,
             [

@@ -76,7 +76,7 @@ struct SessionsPage: CareHandler {
     private func schedules(from first: LocalTime, _ values: FormValues, beside known: [Agenda.Slot])
         async throws -> [JSONObject]
     {
-        let length = Duration.minutes(Int((values.number("hours")?.value ?? 0) * 60))
+        let length = Duration.minutes(Int((values.number("hours")?.double ?? 0) * 60))
         let actor = try await care.staff.clinician(values)
         let days = values.list("days") + ["\(first.date.weekday)"]
         let starts = (0..<7 * (values["weeks"].flatMap { Int($0) } ?? 1)).map {

@@ -243,7 +243,7 @@ extension Chart {
         let dose = values["dose"] == line.doseText ? line.dose.map { JSONObject(copying: $0) } : nil
         let parts = values["dose"]?.wholeMatch(of: /([0-9.,]+) ?(\D.*)/)
         let typed = parts.flatMap { parts in
-            DecimalText(typed: String(parts.1)).map {
+            ExactDecimal(typed: String(parts.1)).map {
                 JSONObject(["value": $0, "unit": String(parts.2)])
             }
         }

@@ -188,8 +188,8 @@ extension MeasuredValue {
         let sign = text.prefix(while: "<>=≤≥- ".contains)
         let digits = text[sign.endIndex...].prefix(while: "0123456789.,".contains)
         let rest = text[digits.endIndex...].prefix { $0 != "(" }.stripped
-        guard let number = DecimalText(typed: String(digits)) else { return nil }
-        return MeasuredValue(sign.stripped + number.text).map { ($0, rest) }
+        guard let number = ExactDecimal(typed: String(digits)) else { return nil }
+        return MeasuredValue(sign.stripped + number.description).map { ($0, rest) }
     }
 }
 

@@ -32,7 +32,7 @@ extension PrescriptionHandler {
         }
         return try await answer(form: form) { values in
             let count = PrescriptionAPI.Count(
-                product: values["product"] ?? "", quantity: values.number("quantity")?.text ?? "",
+                product: values["product"] ?? "", quantity: values.number("quantity")?.description ?? "",
                 unit: values["unit"], add: values["kind"] == "add")
             _ = try pharmacist()
             do {

@@ -74,7 +74,7 @@ extension PackAction {
 extension PackRequest {
     fileprivate init(_ values: FormValues) {
         func degrees(_ name: String) -> Temperature? {
-            values.number(name).flatMap { Temperature($0.text) }
+            values.number(name).flatMap { Temperature($0.description) }
         }
         self.init()
         gtin = values["gtin"]

@@ -72,7 +72,7 @@ struct CohortHandler: RouteHandler {
             try QueryBuilder.requireCodes(values, node.terms)
             var request = QueryBuilder.request(values, nowMs: Int64(clock()))
             // Only the button beneath a cost allows a payment.
-            let allowed = posted.number("cost")?.value
+            let allowed = posted.number("cost")?.double
             if allowed == nil {
                 let cost = try await node.cohorts.cost(request, by: caller)
                 if cost.epsilon > 0 {

@@ -127,7 +127,7 @@ extension ModelHandler {
                 study: values["study"], outcome: values["outcome"], covariates: lines("covariates"),
                 criteria: lines("criteria"), exclude: lines("exclude"),
                 treatment: values["treatment"],
-                comparator: values["comparator"], epsilon: values.number("epsilon")?.value,
+                comparator: values["comparator"], epsilon: values.number("epsilon")?.double,
                 rounds: values["rounds"].flatMap { Int($0) })
             return .saved(next: "/models/\(try await node.fits.fit(request, by: caller).id)")
         }

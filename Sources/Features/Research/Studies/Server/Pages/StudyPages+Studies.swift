@@ -207,7 +207,7 @@ extension StudyHandler {
         return try await answer(form: form) { values in
             var proposal = StudyProposal(
                 title: values["title"] ?? "", purpose: values["purpose"] ?? "",
-                budget: values.number("budget")?.text ?? "")
+                budget: values.number("budget")?.description ?? "")
             proposal.types = values.list("types")
             proposal.sensitive = values.list("sensitive")
             proposal.start = values["start"]
