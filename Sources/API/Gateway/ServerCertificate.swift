@@ -118,10 +118,7 @@ package final class ServerCertificate: TLSStatusSource {
     private static func read(_ paths: Paths) throws -> Files {
         func text(_ path: String) throws -> [UInt8] {
             // BoringSSL would skip the block that follows a byte order mark.
-            Array(
-                try FileSystem.read(path, limitBytes: pemBytesMax).trimmingPrefix([
-                    0xef, 0xbb, 0xbf,
-                ]))
+            ByteOrderMark.dropped(try FileSystem.read(path, limitBytes: pemBytesMax))
         }
         return Files(chain: try text(paths.chain), key: try text(paths.key))
     }

@@ -11,15 +11,16 @@ enum XMLEncoding {
         guard bytes.count <= XMLLimits.sizeBytesMax else {
             throw XMLError("the text is larger than \(XMLLimits.sizeBytesMax >> 20) MiB")
         }
-        let marked = try unicode(bytes)
-        var text = marked ?? bytes
+        let marked = ByteOrderMark.charset(of: bytes)
+        var text = ByteOrderMark.dropped(
+            ByteOrderMark.isUTF16(bytes) ? try convert(bytes, from: marked ?? "") : bytes)
         let declared = removeDeclaration(&text)
         guard marked == nil else { return text }
         switch (charset ?? declared ?? "utf-8").lowercased() {
         // Text in UTF-16 was recognised above.
         case "utf-8", "utf8", "us-ascii", "ascii", "utf-16", "utf-16le", "utf-16be": return text
         case "iso-8859-1", "latin1", "latin-1", "windows-1252", "cp1252":
-            return SavedText.utf8(windows1252: text)
+            return try convert(text, from: SavedText.windows)
         case let other:
             throw XMLError(
                 "the encoding \(XMLError.quoted(other)) is not supported; save the text as UTF-8",
@@ -27,21 +28,9 @@ enum XMLEncoding {
         }
     }
 
-    /// The UTF-8 of a text whose first bytes tell its encoding.
-    private static func unicode(_ bytes: [UInt8]) throws(XMLError) -> [UInt8]? {
-        if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(bytes.dropFirst(3)) }
-        let isBigEndian = bytes.starts(with: [0xFE, 0xFF]) || bytes.starts(with: [0, 0x3C])
-        guard isBigEndian || bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0x3C, 0])
-        else { return nil }
-        let units = stride(from: bytes[0] >= 0xFE ? 2 : 0, to: bytes.count - 1, by: 2).lazy.map {
-            UInt16(bytes[isBigEndian ? $0 : $0 + 1]) << 8 | UInt16(bytes[isBigEndian ? $0 + 1 : $0])
-        }
-        var text: [UInt8] = []
-        let isBroken = transcode(
-            units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true
-        ) { text.append($0) }
-        guard !isBroken, bytes.count.isMultiple(of: 2) else {
-            throw XMLError("the text is not valid UTF-16", line: text.line(at: text.count))
+    private static func convert(_ bytes: [UInt8], from name: String) throws(XMLError) -> [UInt8] {
+        guard let text = Iconv.utf8(bytes, from: name) else {
+            throw XMLError("the text is not valid \(name)")
         }
         return text
     }

@@ -20,7 +20,7 @@ enum Charset {
     static func utf8(_ file: [UInt8], from name: String?) throws(RegisterError) -> [UInt8] {
         guard !isUnicode(file) else { return SavedText.utf8(file) }
         if let name, let text = Iconv.utf8(file, from: name) { return text }
-        if name == nil, firstDoubt(in: file) == nil { return SavedText.utf8(windows1252: file) }
+        if name == nil, firstDoubt(in: file) == nil { return SavedText.utf8(file) }
         throw RegisterError(
             name.map { "\"\($0)\" is not the file's character set" }
                 ?? "the file is not in UTF-8, and its character set is unclear",

@@ -17,7 +17,7 @@ struct Fields {
         guard bytes.count <= bytesMax else {
             throw DeviceInputError("\(what) is larger than \(bytesMax / 1024) KiB")
         }
-        let text = bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(bytes.dropFirst(3)) : bytes
+        let text = ByteOrderMark.dropped(bytes)
         do {
             let limits = JSONLimits(depth: DeviceLimits.depthMax)
             return try JSONDocument(parsing: text, limits: limits).root

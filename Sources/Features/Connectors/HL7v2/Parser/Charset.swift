@@ -95,7 +95,7 @@ enum Charset: Sendable, Equatable {
 
     private var upperHalf: [Unicode.Scalar?] {
         if case .numbered(let number) = self, let half = Self.upperHalves[number] { return half }
-        return (0x80...0xFF).map { SavedText.scalar(windows1252: $0) }
+        return zip(UInt8(0x80)...0xFF, Self.upperHalves[1252] ?? []).map { $1 ?? Unicode.Scalar($0) }
     }
 
     /// Control codes count as missing: they show that a text is in a code page of Windows.
@@ -109,8 +109,7 @@ enum Charset: Sendable, Equatable {
 
     /// The bytes without a byte order mark. UTF-16, as Windows saves files, becomes UTF-8.
     static func withoutMark(_ bytes: [UInt8]) -> ArraySlice<UInt8> {
-        if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { return bytes.dropFirst(3) }
         let isMarked = bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF])
-        return (isMarked ? SavedText.utf8(bytes) : bytes)[...]
+        return (isMarked ? SavedText.utf8(bytes) : ByteOrderMark.dropped(bytes))[...]
     }
 }

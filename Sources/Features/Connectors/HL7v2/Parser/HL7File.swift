@@ -1,3 +1,5 @@
+import FHIR
+
 /// A file of one or more messages, with or without batch segments and MLLP framing.
 package enum HL7File {
     /// What a file consists of.
@@ -36,8 +38,7 @@ package enum HL7File {
         }
         for whole in text.split(whereSeparator: HL7Message.isLineEnd) {
             // Files that were concatenated keep their byte order marks.
-            let line = whole.dropFirst(whole.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
-                .drop { $0 <= 0x20 }
+            let line = whole.trimmingPrefix(ByteOrderMark.utf8).drop { $0 <= 0x20 }
             let name = String(decoding: line.prefix(3), as: UTF8.self)
             let after = Character(Unicode.Scalar(line.dropFirst(3).first ?? 0x7C))
             let isSegment = after.isPunctuation || after.isSymbol

@@ -1,4 +1,5 @@
 import FHIR
+import FHIRXML
 
 /// What the user, or the file as a whole, says about how to read a register.
 package struct RegisterOptions: Sendable {

@@ -59,7 +59,7 @@ struct ReleaseFile {
         if start.prefix(16).contains(0) { throw failure("it is UTF-16 or binary, not UTF-8 text") }
         let lineEnd: UInt8 = start.contains(0x0d) && !start.contains(0x0a) ? 0x0d : 0x0a
         func emit() throws {
-            if number == 1, rest.starts(with: [0xef, 0xbb, 0xbf]) { rest.removeFirst(3) }
+            if number == 1, rest.starts(with: ByteOrderMark.utf8) { rest.removeFirst(3) }
             while rest.last == 0x0d { rest.removeLast() }
             if !rest.isEmpty { try rest.withUnsafeBytes(visit) }
             rest.removeAll(keepingCapacity: true)

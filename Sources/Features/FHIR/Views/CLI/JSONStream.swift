@@ -89,7 +89,7 @@ final class JSONStream {
             case 0x20, 0x09, 0x0d: break
             case 0xef:
                 while buffer.count < position + 3, try fill() {}
-                guard buffer[position...].starts(with: [0xef, 0xbb, 0xbf]) else { return 0xef }
+                guard buffer[position...].starts(with: ByteOrderMark.utf8) else { return 0xef }
                 position += 2
             case let byte: return byte
             }

@@ -70,7 +70,7 @@ struct PackCommand: AsyncParsableCommand {
                 throw CommandFailure.usage(
                     "cannot read \(file)", hint: "give a text file of at most 4 MiB")
             }
-            let plain = bytes.starts(with: [0xef, 0xbb, 0xbf]) ? bytes.dropFirst(3) : bytes[...]
+            let plain = ByteOrderMark.dropped(bytes)
             guard !plain.contains(0), let text = String(validating: plain, as: UTF8.self) else {
                 throw CommandFailure.usage(
                     "\(file) is not UTF-8 text; it may be UTF-16", hint: "save it as UTF-8")

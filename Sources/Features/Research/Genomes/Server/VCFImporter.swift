@@ -13,7 +13,7 @@ extension GenomeService: Importer {
         let text =
             VCFFile.isCompressed(head)
             ? Inflate.start(of: head[...], .gzip, limitBytes: 32).output : head
-        return text.trimmingPrefix([0xef, 0xbb, 0xbf]).starts(with: "##fileformat=VCF".utf8)
+        return text.trimmingPrefix(ByteOrderMark.utf8).starts(with: "##fileformat=VCF".utf8)
     }
 
     /// The intake keeps the file as it came, so `Genome.read` must refuse several samples.

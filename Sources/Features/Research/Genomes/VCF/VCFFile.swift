@@ -70,7 +70,7 @@ struct VCFFile: Sendable {
         if plain.starts(with: [0xff, 0xfe]) || plain.starts(with: [0xfe, 0xff]) {
             throw NodeError(.unprocessable, "the file is UTF-16", hint: "save it as UTF-8")
         }
-        return plain.starts(with: [0xef, 0xbb, 0xbf]) ? plain.dropFirst(3) : plain
+        return plain.trimmingPrefix(ByteOrderMark.utf8)
     }
 
     /// The next line that is not empty.

@@ -36,7 +36,7 @@ struct CatalogueFile {
     static func read(
         _ bytes: [UInt8], named name: String = CatalogueStore.fileName, isNew: Bool = false
     ) throws -> Catalogue {
-        let body = bytes.dropFirst(bytes.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0)
+        let body = ByteOrderMark.dropped(bytes)
         guard let text = String(validating: body, as: UTF8.self), !body.contains(0) else {
             throw NodeError(.unprocessable, "\(name) is not UTF-8 text", hint: "save it as UTF-8")
         }
