@@ -1,4 +1,5 @@
 import ClinicalModel
+import FHIRPath
 import Localization
 import Testing
 

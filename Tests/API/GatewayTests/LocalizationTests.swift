@@ -1,4 +1,5 @@
 import ClinicalModel
+import FHIRPath
 import Foundation
 import Testing
 

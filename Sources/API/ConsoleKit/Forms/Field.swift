@@ -1,5 +1,6 @@
 import ClinicalModel
 import FHIR
+import FHIRPath
 import Localization
 
 /// One question of a form.

@@ -1,5 +1,6 @@
-package import ClinicalModel
+import ClinicalModel
 import FHIR
+package import FHIRPath
 package import HTTPKit
 import HTTPTypes
 import LedgerCore

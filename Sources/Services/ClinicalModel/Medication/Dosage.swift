@@ -1,5 +1,6 @@
 import CivilTime
 package import FHIR
+import FHIRPath
 import Localization
 
 /// How a medicine is to be taken: a dose with its route and frequency,
@@ -153,7 +154,7 @@ package struct Dosage: Sendable {
 
     private var sentence: String {
         let parts: [String?] = [
-            amount.map { DosageText.count($0.text, unit?.name ?? "") },
+            amount.map { DosageText.count($0.description, unit?.name ?? "") },
             route.map { translatedTerm($0.label) },
             frequency?.words(), isAsNeeded ? localized("as needed") : nil,
             days.map { DosageText.lasting(DosageText.count("\($0)", "day")) },

@@ -2,7 +2,7 @@ import CairnKit
 
 /// The answer to a `CohortRequest`. Every interval holds the true value 19 times in 20, or more.
 ///
-/// `withinNoise` marks a count that noise alone could have given. Release 0.7 does not send it.
+/// `withinNoise` marks a count that noise alone could have given.
 struct CohortResult: Codable, Sendable {
     struct Interval<Value: Codable & Sendable>: Codable, Sendable {
         let low, high: Value
