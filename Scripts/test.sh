@@ -136,6 +136,12 @@ timed="^(NodeTests|GatewayTests|$features)\.(?!OrphanModel)|VaultTests\.|CairnHT
 
 run_service_tests() { run_tests "$width" "$1" --filter "$timed" --skip '^PromiseTests\.'; }
 
+# What contributors and their editors run without make: SwiftPM's own commands, on a debug build.
+check_debug_build() {
+    step "debug build"
+    swift test --filter 'ContractsTests|NodeTests\.OutboxTests|SystemTests\.DemoTests' </dev/null
+}
+
 # Last, since the counts need an idle machine. No micro-benchmark has that name, so each is set up and
 # none is measured.
 check_benchmarks() {
@@ -173,6 +179,7 @@ else
         step "test, with processes"
         run_timed_tests --filter "$processes" --skip WholePathTests || failed=1
         end_background "fuzz" 60 || failed=1
+        [[ ${SOAK_PART:-1/1} != 1/* ]] || check_debug_build || failed=1
         [[ ${SOAK_PART:-1/1} != 1/* ]] || check_benchmarks || failed=1
     else
         [ -z "$background" ] || end_background "test, calculations" +1 || failed=1
