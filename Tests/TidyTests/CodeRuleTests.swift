@@ -25,6 +25,15 @@ struct CodeRuleTests {
         }
     }
 
+    @Test func oldFormatsAreReadInUpgradeFolders() {
+        let found = Repository.sources.filter { file in
+            !file.path.contains("/Upgrade/") && !file.path.contains("/Contract")
+                && !file.isGenerated
+                && (3...7).contains { file.mentions(" 0.\($0).0") }
+        }
+        #expect(found.count == Exceptions.filesNamingOldReleases, "\(found.map(\.path))")
+    }
+
     @Test func functionsFitAScreen() {
         let found = Repository.written.flatMap(SizeRules.longFunctions)
         expectNone(found)

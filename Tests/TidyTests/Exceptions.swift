@@ -29,6 +29,10 @@ enum Exceptions {
         "RecordStore": 8, "SearchIndex": 10, "SignIn": 1, "Vault": 8,
     ]
 
+    /// How many files outside the `Upgrade` folders and the contracts name a release before the
+    /// last. Most tolerate a field that signed records or backups lack.
+    static let filesNamingOldReleases = 36
+
     /// How often the sources may use `try?`.
     static let optionalTriesPer100000Lines = 295
 

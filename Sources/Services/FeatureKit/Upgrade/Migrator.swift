@@ -59,8 +59,9 @@ package final class Migrator: Sendable {
     }
 
     /// Converts this node's own files, before it serves.
-    package func atStart(_ migration: DataMigration, _ convert: @escaping @Sendable () throws -> Void)
-    {
+    package func atStart(
+        _ migration: DataMigration, _ convert: @escaping @Sendable () throws -> Void
+    ) {
         pending.withLock { $0[migration] = Step(isLocal: true, convert: convert) }
     }
 
@@ -91,7 +92,8 @@ package final class Migrator: Sendable {
             guard isCurrent else {
                 throw NodeError(.unavailable, "the node has not caught up with the ledger yet")
             }
-            do { try await step.convert() } catch let error as NodeError where error.code == .damaged
+            do { try await step.convert() } catch let error as NodeError
+                where error.code == .damaged
             {
                 // The other files were converted.
                 step.old?.gate.state.change { $0 = .open }
@@ -109,7 +111,8 @@ extension Migrator: PrimaryWorker, ErasureParticipant, HealthSource {
         while !Task.isCancelled {
             var pauses: [Duration?] = []
             for (migration, step) in steps {
-                pauses.append(await attempt(migration, step, isCurrent: environment.servesRecords()))
+                pauses.append(
+                    await attempt(migration, step, isCurrent: environment.servesRecords()))
             }
             guard let pause = pauses.compactMap(\.self).min() else { return }
             do { try await Task.sleep(for: pause) } catch { return }

@@ -9,7 +9,8 @@ extension CorrectionRequests {
             [self] (_, old: CorrectionRequest.Content) in
             var content = old
             if old.patient == nil, let person = Identifier(hex: old.person) {
-                content.home = try access.records.patients(ofPerson: person).first?.record.description
+                content.home = try access.records.patients(ofPerson: person).first?.record
+                    .description
             }
             try await store.adopt(content)
         }

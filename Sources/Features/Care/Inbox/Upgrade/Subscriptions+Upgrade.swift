@@ -12,7 +12,9 @@ extension Subscriptions {
 
     func addMigrations(_ context: NodeContext) {
         convert(.noticeProgress, Self.placeName, context) { [peoplePlace] file in
-            let numbers = String(decoding: file, as: UTF8.self).split(separator: " ").map { UInt64($0) }
+            let numbers = String(decoding: file, as: UTF8.self).split(separator: " ").map {
+                UInt64($0)
+            }
             guard let height = numbers.first ?? nil, !numbers.contains(nil) else { return false }
             let escalatedMs = (numbers.dropFirst().first ?? nil) ?? 0
             if try peoplePlace.read() == nil {
@@ -39,7 +41,9 @@ extension Subscriptions {
         let path = "\(access.directory.notices)/\(name)"
         guard FileSystem.exists(path) else { return }
         context.migrator.atStart(migration) { [self] in
-            if try !take(FileSystem.read(path, limitBytes: Self.formerBytesMax)) { countDroppedMail() }
+            if try !take(FileSystem.read(path, limitBytes: Self.formerBytesMax)) {
+                countDroppedMail()
+            }
             try FileSystem.remove(path)
         }
     }

@@ -95,7 +95,9 @@ enum Charset: Sendable, Equatable {
 
     private var upperHalf: [Unicode.Scalar?] {
         if case .numbered(let number) = self, let half = Self.upperHalves[number] { return half }
-        return zip(UInt8(0x80)...0xFF, Self.upperHalves[1252] ?? []).map { $1 ?? Unicode.Scalar($0) }
+        return zip(UInt8(0x80)...0xFF, Self.upperHalves[1252] ?? []).map {
+            $1 ?? Unicode.Scalar($0)
+        }
     }
 
     /// Control codes count as missing: they show that a text is in a code page of Windows.

@@ -12,7 +12,8 @@ extension ReviewNotes {
     func addMigration(_ context: NodeContext) throws {
         try store.migrate(.reviewNotes, from: Self.formerFolder, context) {
             [store] (name, old: File) in
-            try await store.adopt(Note(emergency: "\(name)", text: old.text, patients: old.patients))
+            try await store.adopt(
+                Note(emergency: "\(name)", text: old.text, patients: old.patients))
         }
     }
 }

@@ -11,7 +11,9 @@ extension RecordsRequests {
         // 0.7.0 stored requests without the key by which approvers find them.
         context.migrator.atPrimary(.accessRequestKeys) { [self] in
             for kept in try await store.all().map(\.value)
-            where try !isExpired(kept) && store.rows(withKey: Hex.encode(kept.request.terms)).isEmpty {
+            where try !isExpired(kept)
+                && store.rows(withKey: Hex.encode(kept.request.terms)).isEmpty
+            {
                 try await store.update(kept.filing.name) { $0 }
                 jobs.add(.review)
             }

@@ -7,7 +7,8 @@ extension PeerStore {
 
     func addMigration(_ context: NodeContext) throws {
         let sent = try FeatureStore<[PeerMessage]>(Self.formerMessages, context)
-        try profiles.migrate(.peerSupport, from: Self.formerProfiles, context) { [self] (_, profile: Profile) in
+        try profiles.migrate(.peerSupport, from: Self.formerProfiles, context) {
+            [self] (_, profile: Profile) in
             try await adopt(profile, sent)
         } finish: {
             try sent.removeLegacyFolder()

@@ -54,7 +54,8 @@ final class CaseReceiver: Sendable {
             throw NodeError(
                 .forbidden, "the report in share \(share) names a foreign duty or record")
         }
-        let unshared = try await register.reports.get(register.name(ofUnshared: filed.source))?.value
+        let unshared = try await register.reports.get(register.name(ofUnshared: filed.source))?
+            .value
         let id = try CaseRegister.id(of: filed.source, from: member)
         let now = access.clock()
         try register.update(id) { known in
@@ -67,7 +68,9 @@ final class CaseReceiver: Sendable {
                 receivedMs: known?.receivedMs ?? now,
                 updatedMs: isNews ? now : known?.updatedMs ?? now)
         }
-        if unshared != nil { try await register.reports.remove(register.name(ofUnshared: filed.source)) }
+        if unshared != nil {
+            try await register.reports.remove(register.name(ofUnshared: filed.source))
+        }
     }
 }
 

@@ -32,7 +32,8 @@ extension PrescriptionHandler {
         }
         return try await answer(form: form) { values in
             let count = PrescriptionAPI.Count(
-                product: values["product"] ?? "", quantity: values.number("quantity")?.description ?? "",
+                product: values["product"] ?? "",
+                quantity: values.number("quantity")?.description ?? "",
                 unit: values["unit"], add: values["kind"] == "add")
             _ = try pharmacist()
             do {
