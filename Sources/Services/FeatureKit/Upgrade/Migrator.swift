@@ -1,6 +1,5 @@
-package import NodeSupport
+import NodeSupport
 import Ordering
-import RecordStore
 import Synchronization
 
 /// Holds back the users of data while a ``DataMigration`` converts it.

@@ -1,7 +1,7 @@
 import Contracts
 package import LedgerCore
 import LedgerRuntime
-import NodeSupport
+package import NodeSupport
 import Ordering
 import Synchronization
 
