@@ -190,7 +190,7 @@ extension InsuranceHandler {
 extension FormValues {
     /// A typed amount in minor units.
     func amount(_ name: String, atMost limit: Money) throws -> Int64 {
-        guard let text = number(name)?.text,
+        guard let text = number(name)?.description,
             let money = try? Money(typed: text, currency: limit.currency),
             money.minor <= limit.minor
         else {
