@@ -85,6 +85,7 @@ extension CairnNode {
         let ledger = channel ?? main
         let engine = ledger.engine
         guard ledger.isLeader, height <= engine.head.tip.height + 1 else { return }
+        ledger.outage?.note([peer.id])
         guard try ledger.restored.heard(peer.member, at: engine.heads.height) else { return }
         if let lacked = secrets.lacked { engine.hold(because: lacked) } else { engine.letGo() }
     }

@@ -94,15 +94,15 @@ package final class OrdererOutage: Sendable {
     /// Returns once `wait` is `nil`.
     package func endOfWait() async throws { try await heard.until { $0 == nil } }
 
-    /// Ends the wait once a member that answered would know of any decision. The signers of one
-    /// are a majority of the members, and include a validator of every quorum.
-    private func note(_ answered: Set<Identifier>) {
+    /// Counts nodes that answered or follow this one, and ends the wait once one of them would know
+    /// of any decision. Its signers are a majority, and include a validator of every quorum.
+    package func note(_ answered: Set<Identifier>) {
+        guard wait != nil else { return }
         let nodes = electorate()
         let members = heard.change { heard in
             heard?.formUnion(nodes.filter { answered.contains($0.id) }.map(\.member))
-            return heard
+            return heard ?? []
         }
-        guard let members else { return }
         let rule = FailureLog.attempt("listing validators") { try finality.rule() }
         if 2 * members.count >= Set(nodes.map(\.member)).count || engine.departure != nil
             || rule.map({ $0.validators.count(where: members.contains) >= $0.required }) == true

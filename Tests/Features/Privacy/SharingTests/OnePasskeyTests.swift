@@ -103,11 +103,10 @@ import Testing
             #expect(try await !ada.person.page("/patients/ada/test-results").contains(notice))
 
             let technician = try await laboratory.enrol(.laboratoryTechnician)
-            try await staff.wait("/patients/c?write=test", for: "value=\"\(laboratory.id)")
-            let placed = try await staff.post(
-                "/new-order/c",
-                form: ["test": "24321-2", "priority": "routine", "performer": "\(laboratory.id)"])
-            let order = try #require(placed.location, "\(placed.text)")
+            let form = ["test": "24321-2", "priority": "routine", "performer": "\(laboratory.id)"]
+            let order = try await network.value("the clinic knows the laboratory") {
+                try await staff.post("/new-order/c", form: form).location
+            }
             try await technician.wait("/worklist", for: order)
             try await laboratory.put(
                 "Observation", "k",
