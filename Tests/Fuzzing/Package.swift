@@ -114,7 +114,7 @@ let package = Package(
         shared("ImagingParser", ["FHIR"], path: "Features/Connectors/Imaging/Parser"),
         shared("SignalsParser", ["FHIR"], path: "Features/Connectors/Signals/Parser"),
         shared(
-            "SpreadsheetsParser", ["CivilTime", "FHIR"],
+            "SpreadsheetsParser", ["CivilTime", "FHIR", "FHIRXML"],
             path: "Features/Connectors/Spreadsheets/Parser"),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(

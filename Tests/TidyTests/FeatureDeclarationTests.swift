@@ -60,8 +60,8 @@ struct FeatureDeclarationTests {
             }.map(\.2)
             let declaring = files.first { $0.path.hasSuffix("/\(name)Feature.swift") }?.text ?? ""
             let required = declaring.firstMatch(of: /requiredServices.*= \[([^\]]*)/)?.1 ?? ""
-            // The node itself opens these two.
-            for service in Set(used).subtracting(["FeatureStores", "Ledgers"]) {
+            // The node itself opens these.
+            for service in Set(used).subtracting(["FeatureStores", "Ledgers", "Migrator"]) {
                 let isOwn = ["class", "struct", "actor"].contains {
                     pairs.contains("\($0) \(service)")
                 }

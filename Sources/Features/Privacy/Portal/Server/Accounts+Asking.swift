@@ -13,8 +13,8 @@ extension Accounts {
             return try members.map(memberName).map { source in
                 localized(
                     """
-                    \(provider) has results or dispensing records from \(source) that are not shown \
-                    here. Ask \(provider) for them.
+                    \(provider) has results or dispensing records from \(source) that are not \
+                    shown here. Ask \(provider) for them.
                     """)
             }
         }
