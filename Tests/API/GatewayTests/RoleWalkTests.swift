@@ -19,7 +19,9 @@ import Testing
         try await walk(as: .administrator)
         // Together, because the node delays its answers to hide their duration.
         try await withThrowingDiscardingTaskGroup { group in
-            for role in Role.allCases where role != .administrator {
+            // PermissionTests has every role, without a socket.
+            let roles: [Role] = Soak.isOn ? Role.allCases : [.practitioner, .patient, .auditor]
+            for role in roles where role != .administrator {
                 group.addTask { try await walk(as: role) }
             }
         }
@@ -40,7 +42,7 @@ import Testing
             let method = route.method.rawValue
             // It takes a device's signature in the body, and no person's credential.
             let isForDevices = route.operation == "sendDeviceReadings"
-            if role == Role.allCases.first {
+            if role == .administrator {
                 let stranger = try await server.send(
                     method, path, as: TestServer.Credential.none)
                 let needsCredential = row.who != "*" || isForDevices

@@ -244,7 +244,7 @@ import Testing
         }
     }
 
-    @Test func aRequestReachesTheMemberThatKeepsTheRecord() async throws {
+    @Test(.soak) func aRequestReachesTheMemberThatKeepsTheRecord() async throws {
         let stage = try await PortalStage.start()
         try await stage.enrolAtClinic()
         try await Self.run(

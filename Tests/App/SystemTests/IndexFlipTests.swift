@@ -88,7 +88,7 @@ struct IndexFlipTests {
     }
 
     /// One bit of the file, on any page that is in use.
-    @Test func verifyFindsAnotherByte() async throws {
+    @Test(.soak) func verifyFindsAnotherByte() async throws {
         var random = SeededGenerator(announcing: "bytes of the index")
         let node = try await StoppedNode.make(seed: random.next())
         let file = "index/index.sqlite"

@@ -69,7 +69,7 @@ struct NetworkHandOverTests {
     }
 
     /// On the command line: the receiver signs a second hand-over before the sender submits both.
-    @Test func twoHandOversAreSignedThroughAFile() async throws {
+    @Test(.soak) func twoHandOversAreSignedThroughAFile() async throws {
         let network = try await Network.pair()
         let hospital = network.hospital
         let clinic = try network.second()

@@ -38,7 +38,7 @@ struct NetworkTests {
     }
 
     /// With the other node away a write is durable and not final; the answer says so.
-    @Test func withoutTheOtherMemberNothingIsFinal() async throws {
+    @Test(.soak) func withoutTheOtherMemberNothingIsFinal() async throws {
         let network = try await Network.pair()
         let hospital = try await network.hospital.client()
         try await network.second().kill()

@@ -20,7 +20,7 @@ struct NetworkVersionTests {
 
     /// A ledger that an earlier version founded: stamps are collected in a file first, and as
     /// proposals once the ledger runs them.
-    @Test func upgradingAnOldLedgerNeedsBothMembers() async throws {
+    @Test(.soak) func upgradingAnOldLedgerNeedsBothMembers() async throws {
         let network = try await Network.pair { data in
             let fixture = try await UpgradeTests.unpack("v0.3.0")
             try FileManager.default.moveItem(atPath: fixture.path + "/data", toPath: data)
@@ -134,7 +134,7 @@ struct NetworkVersionTests {
 
     /// A proposal with more stamps than the majority's: its policy is written with members' names,
     /// and a deadline that is as long as a stamp usually holds is one that people can keep.
-    @Test func policyIsWrittenAsText() async throws {
+    @Test(.soak) func policyIsWrittenAsText() async throws {
         let network = try await Network.pair()
         let hospital = network.hospital
         func pause(_ policy: String) async throws -> CommandResult {

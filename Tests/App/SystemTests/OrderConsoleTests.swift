@@ -28,7 +28,7 @@ import Testing
         try await browser.wait("location.pathname === '/home'")
     }
 
-    @Test func aResultComesBackAndIsAcknowledged() async throws {
+    @Test(.soak) func aResultComesBackAndIsAcknowledged() async throws {
         let network = try await Network.pair()
         let clinic = try network.second()
         let browser = try await Browser.start(width: 1_600)

@@ -106,7 +106,7 @@ private final class WitnessedLog {
 
 @Suite("Witnesses outside of the network", .serialized)
 struct OutsideWitnessTests {
-    @Test func aWitnessesCosignatureIsOnTheServedCheckpoint() async throws {
+    @Test(.soak) func aWitnessesCosignatureIsOnTheServedCheckpoint() async throws {
         let log = try await WitnessedLog()
         try await log.write(3)
         let checkpoint = try await log.witnessed(atLeast: try await log.leaves())

@@ -127,7 +127,7 @@ struct RealDataLoadTests {
         #expect(again.created == 0 && again.failed == report.failed, "\(again)")
     }
 
-    @Test func filesBecomeDocumentsByteForByte() async throws {
+    @Test(.soak) func filesBecomeDocumentsByteForByte() async throws {
         let bench = try await Bench.start("real")
         for name in ["dicom", "edf", "vcf", "ccda", "hl7v2"] {
             let patient = try await bench.create("Patient", Sample.patient(family: "Okafor"))

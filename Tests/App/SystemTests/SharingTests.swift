@@ -50,7 +50,7 @@ struct SharingTests {
         }
     }
 
-    @Test func theOtherMembersStaffReadUntilItEndsAlsoWithoutTheCustodian() async throws {
+    @Test(.soak) func theOtherMembersStaffReadUntilItEndsAlsoWithoutTheCustodian() async throws {
         let network = try await Network.pair()
         let hospital = try await network.hospital.client()
         let clinic = try await network.second().client()

@@ -62,7 +62,8 @@ struct MixedSetTests {
     }
 
     /// Three directories and three buckets: any two may be lost, and fill again.
-    @Test(.enabled(if: S3Service.isThere, absence))
+    @Test(
+        .enabled(if: Soak.isOn, "only make soak runs it"), .enabled(if: S3Service.isThere, absence))
     func directoriesAndBucketsTogether() async throws {
         var random = SeededGenerator(announcing: #function)
         let folder = try TestFolder()

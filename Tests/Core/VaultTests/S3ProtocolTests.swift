@@ -54,7 +54,8 @@ struct S3ProtocolTests {
         #expect(try stored() == "1 versions, 0 markers\n")
     }
 
-    @Test func deletionFindsVersionsBehindAMarker() async throws {
+    @Test(.enabled(if: Soak.isOn, "only make soak runs it"))
+    func deletionFindsVersionsBehindAMarker() async throws {
         let provider = try await versioned()
         let key = provider.client.bucket.key(name)
         _ = try await provider.client.send(.init(method: .DELETE, key: key))

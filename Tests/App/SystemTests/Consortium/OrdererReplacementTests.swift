@@ -79,7 +79,7 @@ struct OrdererReplacementTests {
         try await network.stopAndVerify()
     }
 
-    @Test func aFounderThatWasReplacedAndRemovedOrdersNothingMore() async throws {
+    @Test(.soak) func aFounderThatWasReplacedAndRemovedOrdersNothingMore() async throws {
         let network = try await EtcdNetwork(etcdCount: 1, onEtcd: false)
         let founder = network.members[0]
         let survivors = Array(network.members.dropFirst())
@@ -91,7 +91,7 @@ struct OrdererReplacementTests {
         #expect(try await founder.createPatient("refused").status == 410)
     }
 
-    @Test func etcdTakesOverAndAFounderWithOtherBlocksHalts() async throws {
+    @Test(.soak) func etcdTakesOverAndAFounderWithOtherBlocksHalts() async throws {
         let network = try await EtcdNetwork(etcdCount: 1, onEtcd: false)
         let founder = network.members[0]
         let survivors = Array(network.members.dropFirst())

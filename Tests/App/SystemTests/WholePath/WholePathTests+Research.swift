@@ -3,7 +3,7 @@ import Testing
 
 /// Research, public health and the connectors, as the demo sets them up.
 extension WholePathTests {
-    @Test func researchersAndOfficersFindTheirWork() async throws {
+    @Test(.soak) func researchersAndOfficersFindTheirWork() async throws {
         let query = ["cohort", "count", "Condition?code=44054006", "--by", "gender"]
         let cost = try await asResearcher(query + ["--dry-run", "--json"])
         let result = try await asResearcher(query + ["--json"])

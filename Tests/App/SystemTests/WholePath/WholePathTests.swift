@@ -21,7 +21,7 @@ struct WholePathTests {
         #expect(try await demo.client("hospital-pharmacist").get(path).status == 404)
     }
 
-    @Test func aKilledMemberLosesAndDoublesNothing() async throws {
+    @Test(.soak) func aKilledMemberLosesAndDoublesNothing() async throws {
         let (sold, kept) = try await supply()
         let dispense = try await prescribeAndDispense(sold)
         try await claimAndPay(dispense)

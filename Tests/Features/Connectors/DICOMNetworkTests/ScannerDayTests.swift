@@ -68,7 +68,8 @@ import Testing
         }
     }
 
-    @Test func forwardingSurvivesOutagesAndPriorsAreFetched() async throws {
+    @Test(.enabled(if: Soak.isOn, "only make soak runs it"))
+    func forwardingSurvivesOutagesAndPriorsAreFetched() async throws {
         try await DICOMStage.with(listens: false) {
             $0.peers["VIEWER"]?.forwarding = (["CT"], nil)
             $0.peers["VIEWER"]?.priorsMax = 2

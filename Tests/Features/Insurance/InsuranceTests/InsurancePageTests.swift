@@ -3,6 +3,7 @@ import FHIRAPI
 import Foundation
 @testable import NodeTestSupport
 import LedgerCore
+import TestSupport
 import Testing
 
 /// A patient with a signed policy and a visit, all set up through the console.
@@ -148,7 +149,8 @@ extension TestPerson {
         }
     }
 
-    @Test func authorisationsDispensesAndASecondInsurer() async throws {
+    @Test(.enabled(if: Soak.isOn, "only make soak runs it"))
+    func authorisationsDispensesAndASecondInsurer() async throws {
         try await TestNetwork.with(["Hospital", "Meridian", "Northstar"]) { network in
             let console = try await Console(network)
             let doctor = console.doctor

@@ -7,6 +7,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import Replication
+import TestSupport
 import Testing
 
 @testable import NodeTestSupport
@@ -43,7 +44,8 @@ import Testing
         }
     }
 
-    @Test func anchorsThroughAPrunedThrottledOrStaleEndpoint() async throws {
+    @Test(.enabled(if: Soak.isOn, "only make soak runs it"))
+    func anchorsThroughAPrunedThrottledOrStaleEndpoint() async throws {
         try await TestChain.with { chain in
             try await TestNetwork.with(["North"]) { network in
                 let member = network[0]
