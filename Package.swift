@@ -175,7 +175,8 @@ let features = [
         testsUse: ["Care", "Genomes", "PatientHome", "Releases", "SampleData"]
     ),
     Feature(
-        .privacy, "BreakGlass", [.assets, .tests], testsUse: ["Inbox", "PatientIdentity"],
+        .privacy, "BreakGlass", [.assets, .tests],
+        testsUse: ["DiskTestSupport", "Inbox", "PatientIdentity"],
         settings: unoptimised),
     Feature(
         .privacy, "Consent", uses: ["Directory"], [.assets, .tests],
@@ -549,6 +550,10 @@ let testing: [Target] = [
     .target(
         name: "TestSupport", dependencies: ["LedgerCore"], path: "Tests/TestSupport",
         swiftSettings: strict),
+    // A disk in memory that crashes, fills up and rots.
+    .target(
+        name: "DiskTestSupport", dependencies: ["ChainStore"], path: "Tests/DiskTestSupport",
+        swiftSettings: strict),
     // Nodes in the tests' own process, with the privacy features and those that a suite adds.
     .target(
         name: "NodeTestSupport",
@@ -560,7 +565,8 @@ let testing: [Target] = [
         path: "Tests/ChannelTestSupport", swiftSettings: unoptimised),
     // Chain, state and pipeline on simulated machines: a program, for it runs a million seeds.
     .executableTarget(
-        name: "cairn-sim", dependencies: ["RecordStore", "StandardContracts", "TestSupport"],
+        name: "cairn-sim",
+        dependencies: ["DiskTestSupport", "RecordStore", "StandardContracts", "TestSupport"],
         path: "Tests/Simulation",
         swiftSettings: strict),
     // The micro-benchmarks: Benchmarks/run.sh.
@@ -588,14 +594,15 @@ let testing: [Target] = [
     tests("Core", "LedgerCoreTests", ["TestSupport", compiledLate]),
     tests("Core", "OrderingTests", ["Ordering"]),
     tests("Core", "SampleDataTests", ["FHIR", "SampleData", "TestSupport"]),
-    tests("Core", "StorageTests", ["SearchIndex", "TestSupport"]),
+    tests("Core", "StorageTests", ["DiskTestSupport", "SearchIndex", "TestSupport"]),
     tests(
         "Core", "VaultTests",
         ["IPFSBackend", "S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
     tests(
         "Services", "NodeTests",
         [
-            "AdminCLI", "CairnServer", "LocalEtcd", "NodeTestSupport", "SampleData",
+            "AdminCLI", "CairnServer", "DiskTestSupport", "LocalEtcd", "NodeTestSupport",
+            "SampleData",
             "StandardContracts",
         ]),
     tests(

@@ -139,7 +139,8 @@ run_service_tests() { run_tests "$width" "$1" --filter "$timed" --skip '^Promise
 # What contributors and their editors run without make: SwiftPM's own commands, on a debug build.
 check_debug_build() {
     step "debug build"
-    swift test --filter 'ContractsTests|NodeTests\.OutboxTests|SystemTests\.DemoTests' </dev/null
+    swift build --build-tests && Scripts/wasmtime.sh .build/debug &&
+        swift test --filter 'ContractsTests|NodeTests\.OutboxTests|SystemTests\.DemoTests' </dev/null
 }
 
 # Last, since the counts need an idle machine. No micro-benchmark has that name, so each is set up and

@@ -1,4 +1,5 @@
 import ChainStore
+import DiskTestSupport
 import LedgerCore
 
 /// Content of versions, one file each: what stands for the vault here. It keeps the vault's promise

@@ -1,4 +1,5 @@
 import ChainStore
+import DiskTestSupport
 import KeyValue
 import LedgerCore
 import Synchronization

@@ -1,4 +1,5 @@
 import ChainStore
+import DiskTestSupport
 
 /// A simulated disk on a machine that may lose power with any call.
 final class FaultyDisk: Disk {

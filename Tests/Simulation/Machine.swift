@@ -1,5 +1,6 @@
 import ChainStore
 import Contracts
+import DiskTestSupport
 import LedgerCore
 import LedgerRuntime
 @testable import RecordStore

@@ -1,4 +1,5 @@
 import ChainStore
+import DiskTestSupport
 import Synchronization
 
 /// Whether a simulated machine runs, and how many calls of disk or store it still makes until it

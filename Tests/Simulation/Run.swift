@@ -1,5 +1,6 @@
 import ChainStore
 import Contracts
+import DiskTestSupport
 import LedgerCore
 @testable import Ordering
 import RecordStore

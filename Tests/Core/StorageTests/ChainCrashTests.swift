@@ -1,4 +1,5 @@
 import ChainStore
+import DiskTestSupport
 import LedgerCore
 import TestSupport
 import Testing

@@ -1,6 +1,7 @@
 @testable import AccessAudit
 import ChainStore
 import Crypto
+import DiskTestSupport
 import Glibc
 import LedgerCore
 import NodeSupport

@@ -1,5 +1,5 @@
-/// The few calls that the chain makes on a disk: `RealDisk` (POSIX) and `SimulatedDisk` (memory,
-/// with seeded faults). Paths are plain strings with `/`.
+/// The few calls that the chain makes on a disk: `RealDisk` (POSIX), and in tests `SimulatedDisk`
+/// (memory, with seeded faults). Paths are plain strings with `/`.
 ///
 /// Contract of both:
 /// - Nothing is durable before the `sync()` of its file returns; a new or removed name not before

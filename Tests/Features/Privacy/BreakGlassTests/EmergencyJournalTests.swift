@@ -1,6 +1,7 @@
 @testable import BreakGlass
 import ChainStore
 import Crypto
+import DiskTestSupport
 import Identity
 import LedgerCore
 import NodeSupport

@@ -1,3 +1,5 @@
+import ChainStore
+
 /// The value types behind `SimulatedDisk`: what is there now, and what a crash may leave.
 
 struct SimulatedDiskState {

@@ -1,3 +1,4 @@
+package import ChainStore
 import Synchronization
 
 /// A disk in memory that can crash, fill up, rot and refuse, the same way for the same seed.
