@@ -24,14 +24,18 @@ extension CairnNode {
         try (engine.ordering.decidesElsewhere || main.outage?.wait != nil) && !outbox.hasReplicas()
     }
 
+    private func enableOutboxOnceNeeded() async {
+        guard outbox.isWanted, !outbox.status.isEnabled else { return }
+        await FailureLog.attempt("enabling offline writes") {
+            try await engine.reconfigurations.until(needsOutbox)
+            try outbox.enable()
+        }
+    }
+
     /// Sends the outbox, if it is in use, until it is cancelled.
     func drainOutbox() async {
-        if outbox.isWanted, !outbox.isActive {
-            await FailureLog.attempt("enabling offline writes") {
-                try await engine.reconfigurations.until(needsOutbox)
-                try outbox.enable()
-            }
-        }
+        // Writes from before the start are sent even if it never takes new ones.
+        async let _ = enableOutboxOnceNeeded()
         guard await outbox.waitUntilActive() else { return }
         let observers = services.all((any PendingWriteObserver).self)
         outbox.observe { for observer in observers { observer.notePending($0) } }

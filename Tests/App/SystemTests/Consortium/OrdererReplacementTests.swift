@@ -56,6 +56,7 @@ struct OrdererReplacementTests {
         #expect(alone.status == 201 && alone.headers["cairn-ledger"] == "pending", "\(alone)")
         try await founder.stop()
         try await founder.start()
+        try await founder.reports("not ordering: taking offline writes")
         for member in survivors { try await member.start() }
         try await founder.reports("outbox: 0 waiting")
         try await founder.createPatientEventually("returned")
