@@ -1,4 +1,6 @@
 package import AccessPolicy
+import FHIR
+import FHIRXML
 package import NodeSupport
 import Synchronization
 
@@ -53,7 +55,24 @@ extension IntakeService {
         }
     }
 
+    /// Whether a text is UTF-16 with half a character, or UTF-8 that ends in one. It would
+    /// otherwise be taken for Windows-1252, and its names garbled.
+    private static func isBrokenUnicode(_ bytes: [UInt8]) -> Bool {
+        if ByteOrderMark.isUTF16(bytes), let charset = ByteOrderMark.charset(of: bytes) {
+            return Iconv.utf8(bytes, from: charset) == nil
+        }
+        let end = bytes.lastIndex { $0 < 0x80 } ?? 0
+        return String(validating: bytes[end...], as: UTF8.self) == nil
+            && bytes[..<end].contains { $0 >= 0x80 }
+            && String(validating: bytes[..<end], as: UTF8.self) != nil
+    }
+
     private func parts(of file: ImportInput, _ importer: any Importer) throws -> [ImportInput] {
+        guard !importer.format.isText || !Self.isBrokenUnicode(file.bytes) else {
+            throw NodeError(
+                .unprocessable, "the text breaks off in the middle of a character",
+                hint: "the file is probably incomplete; copy or export it again")
+        }
         let parts: [ImportInput]
         do { parts = try importer.parts(of: file) } catch let error as Unmappable {
             throw NodeError(.unprocessable, error.reason)

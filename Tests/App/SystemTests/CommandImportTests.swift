@@ -3,6 +3,29 @@ import Testing
 
 /// `cairn load` and `cairn intake` with files that are imported.
 @Suite struct CommandImportTests {
+    @Test func aFileThatEndsWithinACharacterIsRefused() async throws {
+        let bench = try await Bench.start("cut")
+        let texts = [
+            "hl7":
+                "MSH|^~\\&|A|B|||2026||ADT^A28|1|P|2.3\nPID|||7||Müller^Ada||19800203\nNTE|||5 €",
+            "csv": "mrn,family,date,weight,note\n8,Müller,2024-02-01,61.5,5 €",
+            "xml": #"<Patient xmlns="http://hl7.org/fhir"><name><family value="Müller €"#,
+        ]
+        for (ending, text) in texts {
+            for encoding in [String.Encoding.utf8, .utf16LittleEndian] {
+                let path = try bench.file("cut." + ending, "")
+                let bytes = try #require(("\u{feff}" + text).data(using: encoding))
+                try bytes.dropLast().write(to: URL(filePath: path))
+                let result = try await bench.server.run(["load", path])
+                let isNamed = (result.stdout + result.stderr).contains("middle of a character")
+                #expect(result.exit != 0 && (isNamed || ending == "xml"), "\(result)")
+            }
+        }
+        for type in ["Patient", "DocumentReference"] {
+            #expect(try await bench.client.count(type) == 0)
+        }
+    }
+
     @Test func filesAreImportedQueuedOrRefused() async throws {
         let bench = try await Bench.start("import")
         func run(_ arguments: String..., exit: Int32 = 0) async throws -> String {
