@@ -25,8 +25,7 @@ arguments_without() {
     done
 }
 
-# A quick build compiles one LLVM module, without the compiler's checks of its own output, and
-# optimises for size, which takes less time.
+# A quick build compiles one LLVM module, without the compiler's checks of its own output.
 all=("$@")
 quick=(-Xfrontend -enable-single-module-llvm-emission -Xfrontend -disable-llvm-verify -Xfrontend -sil-verify-none)
 unoptimised=(-Onone -assert-config Release)
@@ -35,12 +34,12 @@ if [[ " $* " != *" -DQUICK_BUILD "* ]]; then
 elif ! grep -qx "$name" "$(dirname "$(readlink -f "$0")")/optimised-modules"; then
     swiftc "$@" "${quick[@]}" "${unoptimised[@]}" -no-emit-module-separately-wmo
 elif [[ " $* " != *" -enable-testing "* || $name == *Tests ]]; then
-    swiftc "$@" "${quick[@]}" -Osize -no-emit-module-separately-wmo
+    swiftc "$@" "${quick[@]}" -O -no-emit-module-separately-wmo
 else
     # Optimising one of Cairn's own modules takes up to 100 seconds, so `make check` leaves that to
     # the next `make run` or `make test`, which finds the mark. The interface is written apart and
     # always alike, so that the modules above are not compiled again either time.
-    level=(-Osize)
+    level=(-O)
     if [ -n "${CAIRN_TEST_TARGETS:-}" ]; then
         level=("${unoptimised[@]}")
         touch "$modules/../$name.build/unoptimised"
@@ -48,5 +47,5 @@ else
     arguments_without -emit-module -emit-module-path -emit-objc-header -emit-objc-header-path
     swiftc "${arguments[@]}" "${quick[@]}" "${level[@]}"
     arguments_without -c -parseable-output
-    swiftc "${arguments[@]}" "${quick[@]}" -Osize -emit-module-separately-wmo
+    swiftc "${arguments[@]}" "${quick[@]}" -O -emit-module-separately-wmo
 fi
