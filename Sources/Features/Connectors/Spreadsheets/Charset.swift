@@ -18,6 +18,11 @@ enum Charset {
 
     /// - Parameter name: as iconv knows it. It does not apply to a Unicode file.
     static func utf8(_ file: [UInt8], from name: String?) throws(RegisterError) -> [UInt8] {
+        if let marked = ByteOrderMark.charset(of: file), Iconv.utf8(file, from: marked) == nil {
+            throw RegisterError(
+                "the text breaks off in the middle of a character",
+                hint: "the file is probably incomplete; copy or export it again")
+        }
         guard !isUnicode(file) else { return SavedText.utf8(file) }
         if let name, let text = Iconv.utf8(file, from: name) { return text }
         if name == nil, firstDoubt(in: file) == nil { return SavedText.utf8(file) }
