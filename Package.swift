@@ -628,6 +628,12 @@ let wanted = (testing + features.compactMap(\.testTarget)).filter { target in
     !target.isTest || wantedTests?.contains(target.name[...]) ?? true
 }
 
+/// Gives make's builds the entry point in Tests/Runner. `swift test` must not find it, or it would
+/// run no test.
+let runner: [Target] =
+    Context.environment["CAIRN_TEST_RUNNER"] == nil
+    ? [] : [.testTarget(name: "RunnerTests", path: "Tests/Runner/RunnerTests")]
+
 /// A package on GitHub, from the tested version up to its last patch release.
 func tested(
     _ repository: String, _ version: Version, traits: Set<Package.Dependency.Trait> = [.defaults]
@@ -702,6 +708,7 @@ let package = Package(
         tested("apple/swift-system", "1.8.1"),
     ],
     targets: listingIndirectDependencies(
-        system + core + services + api + features.flatMap(\.targets) + app + wanted + [tidyTests]),
+        system + core + services + api + features.flatMap(\.targets) + app + wanted + [tidyTests]
+            + runner),
     cxxLanguageStandard: .cxx17
 )

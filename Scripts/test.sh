@@ -140,7 +140,7 @@ run_service_tests() { run_tests "$width" "$1" --filter "$timed" --skip '^Promise
 check_debug_build() {
     step "debug build"
     swift build --build-tests && Scripts/wasmtime.sh .build/debug &&
-        swift test --enable-swift-testing --filter 'ContractsTests|NodeTests\.OutboxTests|SystemTests\.DemoTests' </dev/null
+        swift test --filter 'ContractsTests|NodeTests\.OutboxTests|SystemTests\.DemoTests' </dev/null
 }
 
 # Last, since the counts need an idle machine. No micro-benchmark has that name, so each is set up and

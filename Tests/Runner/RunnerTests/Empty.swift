@@ -1,0 +1,1 @@
+// SwiftPM looks for XCTMain.swift above each test target, and this target leads it there.
