@@ -70,6 +70,7 @@ package final class Outbox: Sendable {
     let keyLocks = KeyedMutex()
     private let lock = KeyedMutex()
     private let isInUse = Atomic(false)
+    private let openedHeight: UInt64
 
     /// Opens the outbox and indexes its entries. The index must have caught up with the chain.
     ///
@@ -84,7 +85,8 @@ package final class Outbox: Sendable {
         indexer = records.committer.indexer
         log = OutboxLog(directory, contents, records.committer.engine)
         batcher = OutboxBatcher(log)
-        state = Watched(State(publishedHeight: records.committer.engine.heads.height))
+        openedHeight = records.committer.engine.heads.height
+        state = Watched(State(publishedHeight: openedHeight))
         // The node may have been online since, without an outbox.
         let tipMs = engine.head.tip.timeMs
         let sinceMs = contents.newest.offlineSinceMs.map { max($0, tipMs) }
@@ -159,19 +161,26 @@ package final class Outbox: Sendable {
     package var status: OutboxStatus {
         guard isActive else { return OutboxStatus() }
         let isOffline = !engine.ordering.isReachable && engine.departure == nil
+        // An ordering node counts as reachable until it begins to wait for the other members.
+        let isStarting = !engine.ordering.decidesElsewhere && engine.heads.height == openedHeight
         let now = records.clock()
         return state.withLock { state in
-            state.offlineSinceMs = isOffline ? state.offlineSinceMs ?? now : nil
+            if isOffline {
+                state.offlineSinceMs = state.offlineSinceMs ?? now
+            } else if !isStarting {
+                state.offlineSinceMs = nil
+            }
             var status = OutboxStatus(
                 isEnabled: state.isEnabled && !state.hasReplicas,
-                offlineSinceMs: state.offlineSinceMs,
+                offlineSinceMs: isOffline ? state.offlineSinceMs : nil,
                 waiting: state.queue.waitingCount, held: state.queue.blocked.count,
                 warning: state.failure ?? state.rollback)
             guard status.isEnabled else { return status }
             status.problem = state.obstacle.map {
                 NodeError(.unavailable, $0.message, hint: $0.hint)
             }
-            if let since = state.offlineSinceMs, now > since + Duration.days(Self.offlineDaysMax).ms
+            if let since = status.offlineSinceMs,
+                now > since + Duration.days(Self.offlineDaysMax).ms
             {
                 status.problem = NodeError(
                     .unavailable,
