@@ -127,7 +127,7 @@ extension Migrator: PrimaryWorker, ErasureParticipant, HealthSource {
 
     package var healthWarnings: [String] {
         steps.compactMap { isPrimary ? nil : $0.value.old?.folder }.map {
-            "no erasure reaches this replica's folder \($0) of an earlier release; delete it"
+            "erasures may not reach this replica's folder \($0) of an earlier release; delete it"
         }
     }
 }

@@ -121,22 +121,23 @@ extension UseLog: ErasureParticipant {
         let index = access.records.index
         let subjects = try records.filter { try index.current(record: $0)?.type == "Patient" }
             .compactMap(index.subject(of:))
-        // A replica gets the files from its primary.
-        guard !subjects.isEmpty, access.services.all((any NodeRole).self).allSatisfy(\.isPrimary)
-        else { return }
+        guard !subjects.isEmpty else { return }
+        func withoutThem(_ use: WireStudyUse) throws -> WireStudyUse {
+            let study = try Identifier(field: use.study, of: "study")
+            let marks = try subjects.map { ResearchToken.mark(try ResearchToken.choice($0, study)) }
+            var use = use
+            use.added.removeAll(where: marks.contains)
+            use.removed.removeAll(where: marks.contains)
+            return use
+        }
+        // A replica gets today's files from its primary.
+        guard access.services.all((any NodeRole).self).allSatisfy(\.isPrimary) else {
+            return try Self.rewriteUnconverted(at: access, withoutThem)
+        }
         try gate.requireOpen()
         try contents.withLock { kept in
             kept = nil
-            try files.rewrite { use in
-                let study = try Identifier(field: use.study, of: "study")
-                let marks = try subjects.map {
-                    ResearchToken.mark(try ResearchToken.choice($0, study))
-                }
-                var use = use
-                use.added.removeAll(where: marks.contains)
-                use.removed.removeAll(where: marks.contains)
-                return use
-            }
+            try files.rewrite(withoutThem)
         }
     }
 }

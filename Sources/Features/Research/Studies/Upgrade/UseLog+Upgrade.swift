@@ -25,6 +25,24 @@ extension UseLog {
         }
     }
 
+    /// Rewrites the uses that `change` changes. A replica keeps them until it becomes the primary.
+    static func rewriteUnconverted(
+        at access: AccessControl, _ change: (WireStudyUse) throws -> WireStudyUse
+    ) throws {
+        let folder = "\(access.directory.path)/\(formerName)"
+        guard FileSystem.exists(folder) else { return }
+        let seal = AccessSeal(access.identity)
+        for number in try FileSystem.names(in: folder).compactMap({ UInt64($0) }) {
+            let path = "\(folder)/\(number)"
+            let use = try open(FileSystem.read(path, limitBytes: formerBytesMax), number, seal)
+            let changed = try change(use)
+            guard changed != use else { continue }
+            try FileSystem.write(
+                try seal.seal(Wire.encode(changed), number: number | 1 << 62), to: path, mode: 0o600
+            )
+        }
+    }
+
     /// Each use builds on the one before, so nothing is read while one is missing.
     private static func open(_ file: [UInt8], _ number: UInt64, _ seal: AccessSeal) throws
         -> WireStudyUse
