@@ -11,7 +11,9 @@ struct SlowLinkTests {
 
     /// The clinic writes a transaction that the link cannot carry at once, neither as a submission
     /// nor as a block.
-    private func writeAcrossCuts(_ clinic: RunningServer, _ relay: Relay) async throws {
+    private func writeAcrossCuts(_ clinic: RunningServer, _ relay: Relay, atLeast cutsMin: Int)
+        async throws
+    {
         let client = try await clinic.client()
         try await Network.eventually("the clinic is connected") {
             let ready = try await client.get("/readyz").text
@@ -32,12 +34,12 @@ struct SlowLinkTests {
             return (status == 200, "\(cuts) cuts: \(clinic.stderr.suffix(1_500))")
         }
         relay.release()
-        #expect(cuts >= 2)
+        #expect(cuts >= cutsMin)
     }
 
     @Test(.soak) func aFollowerResumesWithoutBeingToldThatItsLinkIsSlow() async throws {
         let network = try await Network.pair(relayed: true, shared: ["--profile", "small"])
-        try await writeAcrossCuts(try network.second(), try #require(network.relay))
+        try await writeAcrossCuts(try network.second(), try #require(network.relay), atLeast: 2)
         try await network.agree()
     }
 
@@ -57,7 +59,8 @@ struct SlowLinkTests {
         try await clinic.createPatientEventually("recovered")
         try await founder.stop()
         try await clinic.createPatientEventually("by-another-peer")
-        try await writeAcrossCuts(try clinic.server(), try #require(relay))
+        // The peer can also connect to the clinic, and so send the block past the relay.
+        try await writeAcrossCuts(try clinic.server(), try #require(relay), atLeast: 1)
         try await network.agree()
     }
 
