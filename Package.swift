@@ -473,7 +473,9 @@ let services: [Target] = [
     target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
     target(.services, "AccessAudit", ["RecordStore"]),
     target(.services, "AccessPolicy", ["AccessAudit"]),
-    target(.services, "ClinicalModel", ["AccessPolicy", "Localization"], settings: sizeOptimised),
+    target(
+        .services, "ClinicalModel", ["AccessPolicy", "FHIRPath", "Localization"],
+        settings: sizeOptimised),
     target(.services, "OfflineWrites", ["RecordStore"]),
     target(.services, "Proofs", ["AccessAudit", "OfflineWrites"], settings: sizeOptimised),
     target(.services, "FeatureKit", ["AccessPolicy", "Proofs"]),

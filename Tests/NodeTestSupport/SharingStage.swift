@@ -44,7 +44,7 @@ struct SharingParty: Sendable {
     func create(_ type: String, _ more: String = "") async throws -> Identifier {
         let body = Array(#"{"resourceType":"\#(type)"\#(more)}"#.utf8)
         let made = try await records.create(
-            type: type, body: body, WriteRequest(caller: caller))
+            type: type, body: body, WriteRequest(caller: caller, reader: nil))
         return try required(made.row).record
     }
 
@@ -53,7 +53,7 @@ struct SharingParty: Sendable {
     func put(_ type: String, _ id: String, _ more: String = "") async throws -> Identifier {
         let body = Array(#"{"resourceType":"\#(type)","id":"\#(id)"\#(more)}"#.utf8)
         let made = try await records.update(
-            type: type, id: id, body: body, WriteRequest(caller: caller))
+            type: type, id: id, body: body, WriteRequest(caller: caller, reader: nil))
         return try required(made.row).record
     }
 

@@ -66,7 +66,7 @@ final class TestNode: Sendable {
         let holder = Caller(
             person: caller.person, member: caller.member, roles: Set(caller.roles),
             tier: caller.tier, key: caller.key, evidence: evidence)
-        return WriteRequest(caller: holder, stamp: stamp, idempotencyKey: key)
+        return WriteRequest(caller: holder, stamp: stamp, idempotencyKey: key, reader: nil)
     }
 
     /// The administrator's wallet.

@@ -344,7 +344,7 @@ final class TwoNodes: Sendable {
 
     /// A request by the second member's administrator.
     func request(key: String? = nil) -> WriteRequest {
-        WriteRequest(caller: second.withLock { $0.caller }, idempotencyKey: key)
+        WriteRequest(caller: second.withLock { $0.caller }, idempotencyKey: key, reader: nil)
     }
 
     /// Stops the second node in good order.

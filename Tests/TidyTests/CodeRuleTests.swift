@@ -34,6 +34,23 @@ struct CodeRuleTests {
         #expect(found.count == Exceptions.filesNamingOldReleases, "\(found.map(\.path))")
     }
 
+    /// `RecordStatus`, `Death` and `PatientHistory` say what a record means. Only the translators
+    /// of other formats read these elements themselves.
+    @Test func featuresDoNotInterpretRecordsThemselves() {
+        let exempt = [
+            "Sources/Core/", "Sources/App/", "/HL7v2/", "/ClinicalDocuments/", "/Spreadsheets/",
+            "/Deidentification/",
+        ]
+        let tokens = [
+            "entered-in-error", #"deceasedBoolean"]"#, #"deceasedDateTime"]"#, #"doNotPerform"]"#,
+        ]
+        let found = Repository.sources.filter { file in
+            !file.isGenerated && !exempt.contains { file.path.contains($0) }
+                && tokens.contains(where: file.mentions)
+        }
+        #expect(found.map(\.path) == [])
+    }
+
     @Test func functionsFitAScreen() {
         let found = Repository.written.flatMap(SizeRules.longFunctions)
         expectNone(found)

@@ -24,6 +24,8 @@ struct ChartResults {
     private var critical: [Critical] = []
     private var vitals: [Measurement] = []
     private(set) var table = ResultTable(values: [], hasOlder: false)
+    private var reports: [WorkItem] = []
+    private var hasOlderReports = false
     private var isIncomplete = false
     private var isCut = false
 
@@ -37,6 +39,7 @@ struct ChartResults {
     private static let signMax = 6
     private static let otherSignsMax = 24
     private static let resultsMax = 150
+    private static let reportsMax = 50
     /// More are collapsed, so that the vital signs stay on the first screen.
     private static let criticalShownMax = 4
 
@@ -54,8 +57,9 @@ struct ChartResults {
         let (values, hasOlder) = try await read(
             Self.resultsMax, .codes("category", others, negated: true),
             .codes("code", Self.signs.flatMap(\.self), negated: true),
-            .codes("status", ["entered-in-error"], negated: true))
+            .notEnteredInError)
         table = ResultTable(values: values, hasOlder: hasOlder)
+        try await readReports()
         do {
             let found = try await unacknowledged
             critical = try found?.results.map(line) ?? []
@@ -84,8 +88,35 @@ struct ChartResults {
             when: reading.time.start.map(Local.date) ?? localized("undated"), path: path)
     }
 
+    private mutating func readReports() async throws {
+        let found = try await PatientHistory(of: patient, reader).reports(atMost: Self.reportsMax)
+        if !found.unread.isEmpty { isIncomplete = true }
+        hasOlderReports = found.hasOlder
+        reports = try found.versions.map { stored in
+            let reading = Reading(resource: try stored.parsed())
+            let when = reading.time.start.map(Local.date) ?? localized("undated")
+            return WorkItem(
+                reading.shownTitle, path: "#\(stored.row.reference)",
+                detail: Local.joined([reading.finding, when].compactMap(\.self), separator: " · "),
+                badge: reading.state == "final" ? nil : reading.state.map(translatedTerm))
+        }
+    }
+
+    var isEmpty: Bool { table.values.isEmpty && reports.isEmpty }
+
+    func writeResults(to html: inout HTML) {
+        table.write(to: &html)
+        guard !reports.isEmpty else { return }
+        html.section(localized("Reports"), id: "reports") { html in
+            html.worklist(reports, empty: "")
+            if hasOlderReports {
+                html.paragraph(localized("Older results are in the timeline."), style: "quiet")
+            }
+        }
+    }
+
     private mutating func readVitals() async throws {
-        let valid = CodeFilter.codes("status", ["cancelled", "entered-in-error"], negated: true)
+        let valid = CodeFilter.counted("Observation")
         var values = [Measurement]()
         for codes in Self.signs {
             values += try await read(Self.signMax, .codes("code", codes), valid).values

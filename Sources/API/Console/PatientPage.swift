@@ -19,14 +19,14 @@ import SignIn
 extension ConsoleHandler {
     func patientPage() async throws -> Response {
         // A feature's side panel reads these.
-        try parameters.requireOnly(["write", "renew", "change"])
+        try parameters.requireOnly(["write", "renew", "change", "visits"])
         let row = try await patientRow()
         let reader = try reader
         let stored = try await reader.opened(row)
         let members = try MemberNames(node)
         let interpret = try interpreting(for: stored)
         async let located = reader.missing.members(asking: row.record)
-        async let summary = Summary(of: row.record, in: reader.forPeople(), interpret: interpret)
+        async let summary = Summary(of: row.record, in: reader.forPeople())
         let treats = try caller.roles.contains(where: Permissions.treating.contains)
         let results = try await ChartResults(
             of: row.record, reader, source: treats ? resultSource : nil, interpret: interpret)
@@ -79,8 +79,8 @@ extension ConsoleHandler {
     }
 
     private func tabs(of results: ChartResults) -> [Tab] {
-        results.table.values.isEmpty
-            ? [] : [Tab("results", localized("Results")) { results.table.write(to: &$0) }]
+        results.isEmpty
+            ? [] : [Tab("results", localized("Results")) { results.writeResults(to: &$0) }]
     }
 
     private func layout(for patient: StoredVersion) async throws -> ChartLayout {

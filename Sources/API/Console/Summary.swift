@@ -8,7 +8,7 @@ import Localization
 import NodeSupport
 import RecordStore
 
-/// What somebody who opens a record needs first: allergies, problems, medication, what is new.
+/// What somebody who opens a record needs first: allergies, problems and medication.
 struct Summary {
     struct Line {
         let reference: String
@@ -28,6 +28,13 @@ struct Summary {
         let reading: Reading
         let custodian: Identifier
 
+        init(_ stored: StoredVersion, _ reader: RecordReader) throws {
+            sidecar = stored.sidecar
+            reference = stored.row.reference
+            reading = Reading(resource: try stored.parsed())
+            custodian = stored.sidecar.origin?.custodian ?? reader.access.member
+        }
+
         var resource: JSONView { reading.resource }
 
         func line(_ more: String, isGrave: Bool = false) -> Line {
@@ -44,39 +51,29 @@ struct Summary {
     private(set) var conflicts: [[Line]] = []
     private(set) var problems: [Line] = []
     private(set) var medication: [Line] = []
-    private(set) var news: [Line] = []
+
     /// Types of which the reader's roles show none.
     let hiddenTypes: [String]
+    /// Types of which some could be hidden from the reader.
+    let doubtfulTypes: [String]
     /// When loading began, which limits the time spent on unreadable records.
     private let start = ContinuousClock.now
 
-    /// Lines shown per group; the rest are collapsed.
-    static let shownMax = 6
     /// Most records read per type. It is high because an active one may be of any age.
     private static let readMax = Timeline.recordsPerTypeMax
-    private static let newsMax = 6
-    /// Records read per type to choose the news from.
-    private static let newsReadMax = 24
-    /// The types shown as news: results, documents and care given, but no administrative records.
-    private static let newsTypes = [
-        "Observation", "DiagnosticReport", "DocumentReference", "Encounter", "Procedure",
-        "Immunization", "Condition", "AllergyIntolerance", "MedicationRequest", "ServiceRequest",
-        "ImagingStudy",
-    ]
+    static let types = ["AllergyIntolerance", "Condition", "MedicationRequest"]
 
-    init(of patient: Identifier, in reader: RecordReader, interpret: (JSONView) -> Interpretation)
-        async throws
-    {
-        hiddenTypes = Summary.newsTypes.filter(reader.rolesHide)
+    init(of patient: Identifier, in reader: RecordReader) async throws {
+        hiddenTypes = Summary.types.filter(reader.rolesHide)
+        doubtfulTypes = Summary.types.filter(reader.mayLack)
         try await readAllergies(patient, reader)
         try await readProblems(patient, reader)
         try await readMedication(patient, reader)
-        try await readNews(patient, reader, interpret)
     }
 
     /// The members that its lines come from.
     var sources: Set<Identifier> {
-        Set((allergies + conflicts.joined() + problems + medication + news).flatMap(\.sources))
+        Set((allergies + conflicts.joined() + problems + medication).flatMap(\.sources))
     }
 
     /// - Returns: a warning line if some records cannot be read.
@@ -96,11 +93,7 @@ struct Summary {
     /// `nil` for a record that cannot be read now, so that the others are still shown.
     private func open(_ row: VersionRow, _ reader: RecordReader) async throws -> Opened? {
         do {
-            let stored = try await reader.opened(row)
-            return Opened(
-                sidecar: stored.sidecar, reference: row.reference,
-                reading: Reading(resource: try stored.parsed()),
-                custodian: stored.sidecar.origin?.custodian ?? reader.access.member)
+            return try Opened(await reader.opened(row), reader)
         } catch let error as NodeError where error.isOfOne(since: start) {
             return nil
         }
@@ -166,11 +159,11 @@ struct Summary {
 
     private mutating func readProblems(_ patient: Identifier, _ reader: RecordReader) async throws {
         var lines = [(key: String, line: Line)]()
-        let unread = try await each("Condition", patient, reader) { record in
+        let current = try await PatientHistory(of: patient, reader).problems()
+        for record in try current.versions.map({ try Opened($0, reader) }) {
             let resource = record.resource
             let reading = record.reading
-            guard ClinicalState(resource, nowMs: Int64(clamping: reader.records.clock())).isCurrent
-            else { return }
+
             let hasOnset = resource["onsetDateTime"] != nil || resource["onsetPeriod"] != nil
             let since = reading.time.start.map {
                 let month = Local.date(String($0.prefix(7)))
@@ -181,13 +174,21 @@ struct Summary {
             let more = Local.joined([doubt.map(translatedTerm), since].compactMap(\.self))
             lines.append((reading.time.start ?? "", record.line(more)))
         }
-        problems = unread + Summary.agreeing(lines.sorted { $0.key > $1.key }.map(\.line))
+        problems =
+            Summary.unread(current.unread)
+            + Summary.agreeing(lines.sorted { $0.key > $1.key }.map(\.line))
     }
 
     private mutating func readMedication(_ patient: Identifier, _ reader: RecordReader) async throws
     {
         let list = try await MedicationList(of: patient, in: reader)
         medication = Summary.unread(list.unread)
+        medication += list.prohibited.map { entry in
+            Line(
+                reference: entry.stored.row.reference, what: entry.prohibition, more: "",
+                sources: [entry.stored.sidecar.origin?.custodian ?? reader.access.member],
+                isGrave: true)
+        }
         var places = [[String]: Int]()
         for entry in list.current {
             let reference = entry.stored.row.reference
@@ -207,51 +208,5 @@ struct Summary {
                     reference: reference, what: entry.title, more: entry.detail ?? since ?? "",
                     sources: [custodian]))
         }
-    }
-
-    private mutating func readNews(
-        _ patient: Identifier, _ reader: RecordReader, _ interpret: (JSONView) -> Interpretation
-    ) async throws {
-        var rows = [VersionRow]()
-        for type in Summary.newsTypes {
-            rows += try reader.compartment(patient).newest(type: type, atMost: Summary.newsReadMax)
-        }
-        var monitored = Set<String>()
-        // Sort by clinical time, because years of records may be imported in one day.
-        var lines = [(key: String, line: Line)]()
-        await reader.bring(rows)
-        var unread = [VersionRow]()
-        for row in rows {
-            guard let record = try await open(row, reader) else {
-                unread.append(row)
-                continue
-            }
-            let reading = record.reading
-            if reading.mistake != nil { continue }
-            if record.resource["device"] != nil { monitored.insert(record.reference) }
-            let when = reading.time.start.map { Local.day($0) }
-            // Drop a final period, because the date follows.
-            let finding = reading.namedFinding.map {
-                $0.hasSuffix(".") ? String($0.dropLast()) : $0
-            }
-            let ending = reading.ending(nowMs: Int64(clamping: reader.records.clock()))
-            let meaning = row.type == "Observation" ? interpret(record.resource) : Interpretation()
-            let susceptibility = record.resource.codes("interpretation").first(
-                where: Cultures.susceptibilities.contains)
-            let flag =
-                susceptibility.map { translatedTerm(CodeNames.interpretation($0)).lowercased() }
-                ?? (meaning.level > .normal ? translated(meaning.word).lowercased() : nil)
-            let more = Local.joined(
-                [ending.map(translated), finding, flag, when].compactMap { $0 })
-            lines.append(
-                (reading.time.start ?? "", record.line(more, isGrave: meaning.level == .critical)))
-        }
-        let sorted = lines.sorted { ($0.key, $1.line.what) > ($1.key, $0.line.what) }
-        // One line for each of a monitor's series, which would otherwise fill the list.
-        var seen = Set<String>()
-        let varied = sorted.map(\.line).filter {
-            !monitored.contains($0.reference) || seen.insert($0.what).inserted
-        }
-        news = Summary.unread(unread) + varied.prefix(Summary.newsMax)
     }
 }

@@ -57,8 +57,9 @@ struct SummaryView {
 
     func write(to html: inout HTML) {
         let lists = summary.allergies + summary.problems + summary.medication
-        let types = ["AllergyIntolerance", "Condition", "MedicationRequest"]
-        if lists.isEmpty, summary.conflicts.isEmpty, types.allSatisfy(summary.hiddenTypes.contains)
+
+        if lists.isEmpty, summary.conflicts.isEmpty,
+            Summary.types.allSatisfy(summary.hiddenTypes.contains)
         {
             return ContactDetails(patient: patient).write(to: &html)
         }
@@ -82,17 +83,20 @@ struct SummaryView {
                     ?? localized("Not recorded here. The patient may still have some."))
             group(
                 &html, localized("Problems"), "problems", summary.problems,
-                empty: hidden("Condition")
-                    ?? localized("No active problem is among the records that you can read."))
+                empty: caveat(
+                    "Condition",
+                    localized("No active problem is among the records that you can read.")))
             group(
                 &html, localized("Medication"), "medication", summary.medication,
-                empty: hidden("MedicationRequest")
-                    ?? localized("No current medication is among the records that you can read."))
-            group(
-                &html, localized("New", context: "recent records"), "new", summary.news,
-                empty: hidden("Observation")
-                    ?? localized("Nothing yet. New records will appear here."))
+                empty: caveat(
+                    "MedicationRequest",
+                    localized("No current medication is among the records that you can read.")))
         }
+    }
+
+    /// `nil` if an empty list of this type is known to be whole.
+    private func caveat(_ type: String, _ sentence: String) -> String? {
+        hidden(type) ?? (summary.doubtfulTypes.contains(type) ? sentence : nil)
     }
 
     /// An empty list must not say that there is nothing where a role hides it.
@@ -101,9 +105,11 @@ struct SummaryView {
             ? localized("Your role does not show these records. The patient may have some.") : nil
     }
 
+    /// An empty group is left out, unless something could be missing from it.
     private func group(
-        _ html: inout HTML, _ title: String, _ id: String, _ lines: [Summary.Line], empty: String
+        _ html: inout HTML, _ title: String, _ id: String, _ lines: [Summary.Line], empty: String?
     ) {
+        guard !lines.isEmpty || empty != nil || !missing.isEmpty else { return }
         html.element("section", [("class", id), ("aria-labelledby", "h-\(id)")]) { html in
             html.element("h2", [("id", "h-\(id)")]) { html in
                 html.text(title)
@@ -115,18 +121,11 @@ struct SummaryView {
             guard !lines.isEmpty else {
                 let unknown = localized(
                     "Unavailable: records from \(members.list(missing)) are missing.")
-                html.element("p", [("class", "quiet")], missing.isEmpty ? empty : unknown)
+                html.element("p", [("class", "quiet")], missing.isEmpty ? empty ?? "" : unknown)
                 return
             }
             html.element("ul") { html in
-                for line in lines.prefix(Summary.shownMax) { item(&html, line) }
-            }
-            guard lines.count > Summary.shownMax else { return }
-            html.element("details") { html in
-                html.element("summary", localized("\(lines.count - Summary.shownMax) more"))
-                html.element("ul") { html in
-                    for line in lines.dropFirst(Summary.shownMax) { item(&html, line) }
-                }
+                for line in lines { item(&html, line) }
             }
         }
     }

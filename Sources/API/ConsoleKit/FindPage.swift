@@ -156,7 +156,7 @@ package enum Person {
             parts.append(translatedTerm(gender).capitalizedFirst)
         }
         if let birth = patient["birthDate"]?.filled {
-            let died = patient["deceasedDateTime"]?.filled
+            let died = Death(of: patient)?.time
             if let years = FHIRTime.years(from: birth, to: died ?? today), years >= 0 {
                 let age = DosageText.count("\(years)", "year")
                 parts.append(years > 1 ? age : infantAge(birth, died ?? today))
@@ -164,7 +164,7 @@ package enum Person {
             parts.append(localized("born \(Local.date(birth))"))
             if let died { parts.append(localized("died \(Local.date(died))")) }
         }
-        if patient["deceasedBoolean"]?.bool == true { parts.append(localized("deceased")) }
+        if Death(of: patient) == .undated { parts.append(localized("deceased")) }
         if patient.isReplaced { parts.append(localized("replaced by another record")) }
         return Local.joined(parts)
     }

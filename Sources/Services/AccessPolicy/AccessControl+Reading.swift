@@ -28,20 +28,20 @@ extension AccessControl {
             try records.index.found(type: "Patient", fhirID: $0)?.data.subject
         }
         let caller = try self.caller(request.caller)
-        let house = try house()
+        let environment = try self.environment()
         let hasCopies = shares.mayHaveCopies
         let isHeld = hold(on: caller.person) != nil
         let mayHide =
-            house.needsRelationship || !house.restricted.isEmpty || rules.mayForbid
-            || !request.unseen.isEmpty || house.limitsRoles && RoleLimits.apply(to: caller)
+            environment.needsRelationship || !environment.restricted.isEmpty || rules.mayForbid
+            || !request.unseen.isEmpty || environment.limitsRoles && RoleLimits.apply(to: caller)
         let seesAll =
             caller.member == member && caller.isStaff && request.caller.scope == nil && !mayHide
             && !shares.hasHadCopies && !isHeld
         var reader = RecordReader(
             request: request, records: records, access: self, trail: trail, caller: caller,
-            house: house, moment: moment, seesAll: seesAll, mayHide: mayHide,
-            silence: hasCopies ? try silence() : nil,
-            sensitiveSilence: hasCopies ? try silence(isSensitive: true) : nil,
+            environment: environment, moment: moment, seesAll: seesAll, mayHide: mayHide,
+            leaseError: hasCopies ? try silence() : nil,
+            sensitiveLeaseError: hasCopies ? try silence(isSensitive: true) : nil,
             steps: isHeld ? [.scope, .emergency] : AccessStep.allCases)
         if let client = request.caller.scope?.client, rules.mayForbid {
             reader.isApplication = try !isTreatment(Receiver(.application, client))

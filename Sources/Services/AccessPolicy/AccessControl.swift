@@ -53,7 +53,7 @@ package final class AccessControl: Sendable {
 
     private struct Known {
         let height: UInt64
-        var house: PolicyEnvironment
+        var environment: PolicyEnvironment
         let silenceMs: UInt64
         /// How long a treatment counts after its end.
         let afterMs: UInt64
@@ -79,11 +79,11 @@ package final class AccessControl: Sendable {
     package var member: Identifier { identity.member }
 
     /// The policy environment for all decisions of one request.
-    package func house() throws -> PolicyEnvironment {
+    package func environment() throws -> PolicyEnvironment {
         let known = try read()
-        var house = known.house
-        house.isCurrent = records.hearing.isValid(atMostMs: known.silenceMs)
-        return house
+        var environment = known.environment
+        environment.isCurrent = records.hearing.isValid(atMostMs: known.silenceMs)
+        return environment
     }
 
     /// Why copies (or sensitive copies) are unavailable without a quorum lease; `nil` if readable.
@@ -101,13 +101,15 @@ package final class AccessControl: Sendable {
         if let known = known.withLock({ $0 }), known.height == height { return known }
         let policy = try state.accessPolicy(of: member)
         var found = Known(
-            height: height, house: PolicyEnvironment(member: member), silenceMs: policy.staleMs,
+            height: height, environment: PolicyEnvironment(member: member),
+            silenceMs: policy.staleMs,
             afterMs: Duration.days(policy.relationshipDays == 0 ? 30 : policy.relationshipDays).ms)
-        found.house.model =
+        found.environment.model =
             PolicyEnvironment.Model(rawValue: try state.parameters().sharing) ?? .relationship
-        found.house.needsRelationship = policy.needsRelationship
-        found.house.limitsRoles = try state.overlay.hasLeastPrivilege(member, in: identity.genesis)
-        found.house.restricted = Choice(bits: policy.restricted)
+        found.environment.needsRelationship = policy.needsRelationship
+        found.environment.limitsRoles = try state.overlay.hasLeastPrivilege(
+            member, in: identity.genesis)
+        found.environment.restricted = Choice(bits: policy.restricted)
         known.withLock { [found] in $0 = found }
         return found
     }
@@ -138,7 +140,7 @@ package final class AccessControl: Sendable {
     ///   - steps: the decision steps that apply to the caller.
     package func decide(
         _ data: AccessedData, _ operation: AccessOperation, for request: AccessRequest,
-        _ caller: AccessCaller, at house: PolicyEnvironment, since moment: Int? = nil,
+        _ caller: AccessCaller, at environment: PolicyEnvironment, since moment: Int? = nil,
         granted: [AccessRule] = [], steps: [AccessStep] = AccessStep.allCases
     ) throws -> AccessDecision {
         var question = AccessQuestion(
@@ -156,8 +158,8 @@ package final class AccessControl: Sendable {
         question.isOwn = request.isOwn(data)
         question.sensitivity = data.sensitivity
         question.dataMs = data.dataMs
-        if house.limitsRoles, RoleLimits.apply(to: caller),
-            !data.sensitivity.isEmpty || !house.unlimitedTypes.contains(data.type)
+        if environment.limitsRoles, RoleLimits.apply(to: caller),
+            !data.sensitivity.isEmpty || !environment.unlimitedTypes.contains(data.type)
         {
             question.roleFit = try RoleLimits.fit(data, caller) {
                 try data.entries ?? records.index.ask { try $0.entries(data.record) }
@@ -193,13 +195,14 @@ package final class AccessControl: Sendable {
         }
         // A file's patient is that of the records that reference it.
         question.isAboutNobody = data.subject == nil && data.type != "Binary"
-        let decision = Access.decide(question, at: house, under: rules, steps: steps)
+        let decision = Access.decide(question, at: environment, under: rules, steps: steps)
         guard decision.missing.contains(.relationship), let subject = data.subject,
             let rule = try treatment(of: subject, by: caller)
         else { return decision }
         question.isTreating = true
         return Access.decide(
-            question, at: house, under: data.share == nil ? rules + [rule] : rules, steps: steps)
+            question, at: environment, under: data.share == nil ? rules + [rule] : rules,
+            steps: steps)
     }
 
     /// All rules about a patient's local records that may apply to a caller.

@@ -3,7 +3,7 @@ import Contracts
 import LedgerCore
 import NodeSupport
 package import RecordStore
-import SearchIndex
+package import SearchIndex
 
 /// Lists the records of one patient, and of the Patients linked to them, for a page.
 ///
@@ -62,7 +62,7 @@ package struct CompartmentReader: Sendable {
 
     private func noted(_ found: [FoundRecord], of person: CombinedPatient) throws -> [VersionRow] {
         try reader.duplicates.removed(from: found, of: person)
-            .filter { try reader.note(.opening, $0) }.map(\.row)
+            .filter { try reader.authorize(.opening, $0) }.map(\.row)
     }
 
     /// The newest version of a resource in a patient's compartment.
@@ -78,7 +78,7 @@ package struct CompartmentReader: Sendable {
             reader.trail.add(AccessNote(.refusal, of: nil, nil))
             throw missing
         }
-        guard try reader.note(.opening, found) else { throw missing }
+        guard try reader.authorize(.opening, found) else { throw missing }
         guard !found.row.deleted else {
             throw NodeError(.gone, "this \(type) was deleted", hint: "its versions are kept")
         }
@@ -107,7 +107,7 @@ package struct CompartmentReader: Sendable {
         let superseded = try Dictionary(grouping: newest, by: \.row.type).values
             .flatMap { try reader.duplicates.find(among: $0).keys }
         let shown = try newest.filter {
-            try !superseded.contains($0.row.record) && reader.note(.opening, $0)
+            try !superseded.contains($0.row.record) && reader.authorize(.opening, $0)
         }
         return (shown.map(\.row), visible.count > limit)
     }
@@ -117,10 +117,13 @@ package struct CompartmentReader: Sendable {
 package struct CodeFilter: Sendable {
     fileprivate let clause: IndexClause
 
+    /// The records that match a clause.
+    package init(_ clause: IndexClause) { self.clause = clause }
+
     /// A token parameter with one of these codes, in any system.
     package static func codes(_ parameter: String, _ codes: [String], negated: Bool = false) -> Self
     {
         let matches = codes.map { TokenMatch.anySystem(code: $0) }
-        return Self(clause: .token(parameter: parameter, anyOf: matches, negated: negated))
+        return Self(.token(parameter: parameter, anyOf: matches, negated: negated))
     }
 }

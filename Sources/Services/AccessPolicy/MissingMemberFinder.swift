@@ -124,7 +124,7 @@ package struct MissingMemberFinder: Sendable {
         var gaps = try gaps(after: inquiries, about: person)
         // A copy that the caller may not read names no member: the patient may have objected.
         var copies = try person.links.filter(\.rank.isCopy).compactMap(\.found).filter(
-            reader.heard.mayReadCurrent)
+            reader.ignoringLease.mayReadCurrent)
         if person.links.isEmpty { copies = person.patients }
         for case (let member?, let patients) in Dictionary(grouping: copies, by: access.custodian) {
             let gap = try gap(in: patients, of: member)
@@ -137,7 +137,7 @@ package struct MissingMemberFinder: Sendable {
         }
         let losses = try await losses { person.patients }
         guard !gaps.isEmpty || !losses.isEmpty else { return [] }
-        if let patient = person.patients.first { _ = try reader.note(.listing, patient) }
+        if let patient = person.patients.first { _ = try reader.authorize(.listing, patient) }
         return try losses + named(gaps)
     }
 

@@ -1,4 +1,6 @@
 package import LedgerCore
+import NodeSupport
+import RecordStore
 
 /// A Patient resource at some member.
 package struct LinkedPatient: Sendable, Hashable {
@@ -52,4 +54,19 @@ package struct MemberInquiry: Sendable {
 package protocol MemberInquirySource: Sendable {
     /// What came of a person's current inquiry about any of these subjects.
     func inquiry(about subjects: [Identifier], by person: Identifier) throws -> MemberInquiry
+}
+
+extension AccessControl {
+    /// The other Patients of the same person that are here, whoever may read them.
+    package func linkedPatients(of patient: Identifier) throws -> [LinkedPatient] {
+        try services.all((any PatientLinkSource).self).flatMap { try $0.linked(to: patient) }
+    }
+
+    /// A subject, and those of the same person's other Patients here, whoever may read them.
+    package func subjects(ofPersonWith subject: Identifier) throws -> [Identifier] {
+        try [subject]
+            + records.index.records(ofSubject: subject, type: "Patient")
+            .flatMap { try linkedPatients(of: $0.record) }
+            .compactMap { try records.index.subject(of: $0.record) }
+    }
 }

@@ -95,6 +95,34 @@ package struct RecordLookup: Sendable {
         }
     }
 
+    /// The same for a whole person, if an officer asks. It adds the Patients that were merged with
+    /// this one, and what this member has filed under its copies of her Patients at other members.
+    package func personalErasureScope(_ target: ErasureTarget) async throws -> [VersionRow] {
+        var rows = Set(try await erasureScope(target))
+        if isOfficer, case .subject(let text) = target {
+            let patient = try records.row(named: text, type: "Patient")
+            for other in try records.index.merged(with: patient) {
+                rows.formUnion(try await erasureScope(.subject(other.row.fhirID)))
+            }
+            rows.formUnion(try await erasureScope(underCopiesOf: patient))
+        }
+        return rows.sorted { $0.record < $1.record }
+    }
+
+    /// This member's own records, such as results, that are filed under a copy of a Patient that
+    /// is linked to this one.
+    package func erasureScope(underCopiesOf patient: VersionRow) async throws -> [VersionRow] {
+        var rows = [VersionRow]()
+        for case let copy? in try reader.links(of: patient.record).filter(\.rank.isCopy).map(
+            \.found)
+        {
+            // Without own records, the scope is the copy itself.
+            rows += try await records.erasure.scope(.subject(copy.row.fhirID))
+                .filter { try $0.record != copy.row.record && isThere($0) && known($0) }
+        }
+        return rows
+    }
+
     private func isPatient(_ subject: Identifier?) -> Bool {
         !caller.roles.contains(.guardian) && subject.map(reader.request.own.contains) == true
     }
@@ -145,7 +173,7 @@ package struct RecordLookup: Sendable {
             throw try records.state.missing(type, id)
         }
         guard try isAuditor || reader.mayRead(found) else {
-            _ = try reader.note(.listing, found)
+            _ = try reader.authorize(.listing, found)
             throw try records.state.missing(type, id)
         }
         return found.row.record
@@ -163,7 +191,7 @@ package struct RecordLookup: Sendable {
         guard let found = try records.index.found(record: record) else {
             return reader.noteAbsence()
         }
-        guard try reader.note(isOpened ? .export : .listing, found, isOpened ? .export : .read)
+        guard try reader.authorize(isOpened ? .export : .listing, found, isOpened ? .export : .read)
         else {
             throw try records.state.missing("record", "\(record)")
         }
@@ -189,7 +217,7 @@ package struct RecordLookup: Sendable {
 
     private func known(_ found: FoundRecord) throws -> Bool {
         // Only officers may look up records under a legal duty.
-        guard isOfficer else { return try step == nil && reader.note(.listing, found) }
+        guard isOfficer else { return try step == nil && reader.authorize(.listing, found) }
         var note = AccessNote(.listing, of: found.data.subject, nil)
         note.step = step
         note.source = duty
@@ -199,11 +227,11 @@ package struct RecordLookup: Sendable {
     }
 
     private var isOfficer: Bool {
-        caller.member == reader.house.member
+        caller.member == reader.environment.member
             && (caller.roles.contains(.administrator) || caller.roles.contains(.privacyOfficer))
     }
 
     private var isAuditor: Bool {
-        caller.member == reader.house.member && caller.roles.contains(.auditor)
+        caller.member == reader.environment.member && caller.roles.contains(.auditor)
     }
 }

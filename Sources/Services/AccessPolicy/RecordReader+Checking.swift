@@ -19,9 +19,9 @@ extension RecordReader {
     /// A copy that also reads the classes which this member restricts; `nil` if there are none.
     /// What it reads MUST NOT be shown or named to the caller.
     package var beyondRestrictions: RecordReader? {
-        guard !house.restricted.isEmpty else { return nil }
+        guard !environment.restricted.isEmpty else { return nil }
         var reader = self
-        reader.house.restricted = .none
+        reader.environment.restricted = .none
         return reader
     }
 

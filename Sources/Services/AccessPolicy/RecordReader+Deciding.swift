@@ -6,7 +6,7 @@ package import RecordStore
 
 extension RecordReader {
     /// Decides access to a record and audits it; returns whether it is permitted.
-    package func note(
+    package func authorize(
         _ kind: AccessNote.Kind, _ found: FoundRecord, _ operation: AccessOperation = .read
     ) throws -> Bool {
         let (decision, subject) = try judge(found, operation)
@@ -31,7 +31,7 @@ extension RecordReader {
         if !seesAll { trail.add(AccessNote(.refusal, of: nil, nil)) }
     }
 
-    /// Whether the caller may read a record. Not audited: whoever shows it MUST `note` the read.
+    /// Whether the caller may read a record. Not audited: whoever shows it MUST `authorize` it.
     package func mayRead(_ found: FoundRecord) throws -> Bool {
         try judge(found, .read).decision.isPermitted
     }
@@ -122,28 +122,35 @@ extension RecordReader {
     func decide(
         _ data: AccessedData, _ operation: AccessOperation, needsRelationship: Bool? = nil
     ) throws -> AccessDecision {
-        var house = try policy(for: data, operation)
-        if let needsRelationship { house.needsRelationship = needsRelationship }
+        var environment = try policy(for: data, operation)
+        if let needsRelationship { environment.needsRelationship = needsRelationship }
         // Sensitive copies need a fresher quorum lease, in case their consent has ended.
-        if sensitiveSilence != nil, data.share != nil, !data.sensitivity.isEmpty {
-            house.isCurrent = false
+        if sensitiveLeaseError != nil, data.share != nil, !data.sensitivity.isEmpty {
+            environment.isCurrent = false
         }
         if isForQueue, data.type == "Task", data.judgedIn == 0 {
-            house.restricted.bits &= ~Sensitivity.restricted.bit
+            environment.restricted.bits &= ~Sensitivity.restricted.bit
             // No consent can open an item without a patient, and somebody has to match it.
-            if data.subject == nil { house.restricted = .none }
+            if data.subject == nil { environment.restricted = .none }
         }
         // A guardian's staff role must not reveal the classes hidden from them.
         if let classes = data.subject.flatMap({ request.unseen[$0] }) {
-            house.restricted.bits |= classes.bits
+            environment.restricted.bits |= classes.bits
         }
-        let decision = try access.decide(
-            data, operation, for: request, caller, at: house, since: moment, granted: granted,
-            steps: steps)
+        func decide(_ data: AccessedData) throws -> AccessDecision {
+            try access.decide(
+                data, operation, for: request, caller, at: environment, since: moment,
+                granted: granted, steps: steps)
+        }
+        let decision = try decide(data)
         if !decision.isPermitted, operation == .read,
             let filed = try access.inChart(data) ?? inAccount(data)
         {
-            return try decide(filed, operation, needsRelationship: needsRelationship)
+            return try self.decide(filed, operation, needsRelationship: needsRelationship)
+        }
+        if let permit = try mergedPermit(for: data, despite: decision, decide) {
+            return try linkedRefusal(of: permit.data, operation, despite: permit.decision)
+                ?? permit.decision
         }
         return try linkedRefusal(of: data, operation, despite: decision) ?? decision
     }

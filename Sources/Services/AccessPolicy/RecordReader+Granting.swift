@@ -42,7 +42,7 @@ extension RecordReader {
         guard let subject = write.sidecar.patient, !AccountLink.isWitnessed else { return }
         let added = try resource.identifiers.compactMap(\.person).filter { person in
             if write.sidecar.type == "Patient" {
-                return try !records.patients(ofPerson: person).contains {
+                return try !records.resources("Patient", ofPerson: person).contains {
                     $0.record == write.record
                 }
             }
@@ -52,7 +52,7 @@ extension RecordReader {
                 subject]
             return had?.contains(where: wanted.isWithin) != true
         }
-        let linked = try requireFairMerges(subject, resource)
+        let linked = try requireFairMerges(subject, resource) + records.index.merged(with: subject)
         guard !added.isEmpty, try ([subject] + linked).contains(where: hasRecords) else { return }
         try requireSoleSigner()
         let chart = try records.index.records(ofSubject: subject)
@@ -96,30 +96,42 @@ extension RecordReader {
                 })
     }
 
-    /// A survivor's accounts get the duplicate's future records, so a merge counts as a link.
+    /// Each Patient's accounts and guardians get the other's records, so a merge counts as a link.
     ///
     /// - Returns: the subjects of the linked Patients.
     private func requireFairMerges(_ subject: Identifier, _ resource: JSONView) throws
         -> [Identifier]
     {
         try resource.patientLinks.compactMap { link in
-            guard let kind = link.kind, let id = link.patientID,
-                let other = try records.index.found(type: "Patient", fhirID: id)?.data.subject
-            else { return nil }
-            let (duplicate, survivor) = kind == .replaces ? (other, subject) : (subject, other)
-            let rows = try [duplicate, survivor].map {
-                try records.index.records(ofSubject: $0, type: "Patient")
+            guard let kind = link.kind, let id = link.patientID else { return nil }
+            let own = try [subject] + records.index.merged(with: subject)
+            let had = try accounts(of: own).union(resource.identifiers.compactMap(\.person))
+            guard let other = try records.index.found(type: "Patient", fhirID: id)?.data.subject
+            else {
+                // Nobody knows whose chart will get that id.
+                if kind == .replacedBy, !had.isEmpty { try requireSoleSigner() }
+                return nil
             }
-            let isMerged = try rows[0].contains { row in
-                ReplacedMark.isIn(try records.index.ask { try $0.entries(row.record) })
-            }
-            let had = try accounts(in: rows[0])
-            let gets = try accounts(in: rows[1])
-            if !isMerged, !gets.isSubset(of: had), try hasRecords(duplicate) {
+            guard !own.contains(other) else { return other }
+            let theirs = try [other] + records.index.merged(with: other)
+            let gets = try accounts(of: theirs)
+            if try !gets.isSubset(of: had) && own.contains(where: hasRecords)
+                || !had.isSubset(of: gets) && theirs.contains(where: hasRecords)
+            {
                 try requireSoleSigner()
             }
             return other
         }
+    }
+
+    /// The people who are these patients, or are named as related to them.
+    private func accounts(of subjects: [Identifier]) throws -> Set<Identifier> {
+        try accounts(
+            in: subjects.flatMap { subject in
+                try ["Patient", GuardianMark.type].flatMap {
+                    try records.index.records(ofSubject: subject, type: $0)
+                }
+            })
     }
 
     /// Of several guardianships the narrowest applies, so changing one may lift a restriction.

@@ -82,7 +82,7 @@ extension RecordReader {
     package func combined(_ patient: Identifier) throws -> CombinedPatient {
         let found = try records.index.found(record: patient)
         let all = try links(of: patient)
-        guard let found, !found.row.deleted, !all.isEmpty, try heard.knows(found) else {
+        guard let found, !found.row.deleted, !all.isEmpty, try ignoringLease.knows(found) else {
             return CombinedPatient(
                 record: patient, patients: try [found].compactMap(\.self).filter(mayReadCurrent),
                 subjects: [found?.data.subject].compactMap(\.self),

@@ -15,7 +15,7 @@ extension RecordReader {
     private static let scanBatchRecords = 256
 
     /// Why copies of other members' records are missing from lists; `nil` where none are.
-    package var withheldCopies: NodeError? { silence ?? sensitiveSilence }
+    package var withheldCopies: NodeError? { leaseError ?? sensitiveLeaseError }
 
     /// All current records of a type that the caller may search, or those about one patient and
     /// the Patients linked to them.
@@ -45,7 +45,7 @@ extension RecordReader {
         let plan = try SearchPlan(try await resolved([search]), self)
         try plan.requireIndexedChains(in: doing(.search).scope, self)
         let (found, linked) = try plan.all(self)
-        for record in linked { _ = try doing(.search).note(.listing, record) }
+        for record in linked { _ = try doing(.search).authorize(.listing, record) }
         if found.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
         return found
     }
@@ -66,7 +66,7 @@ extension RecordReader {
     /// The target of `Type/id`, if the caller may read it. It is audited as a read.
     package func cited(_ reference: String?) throws -> FoundRecord? {
         guard let reference, case .relative(let type, let id, _) = ReferenceTarget(reference),
-            let found = try referenced(type: type, id: id), try note(.opening, found)
+            let found = try referenced(type: type, id: id), try authorize(.opening, found)
         else { return nil }
         return found
     }
@@ -97,7 +97,7 @@ extension RecordReader {
             let count = try await records.fitting(rows, room)
             await records.bring(Array(rows.prefix(count)))
             for record in rest.prefix(count) {
-                guard try doing(.reading).note(.opening, record) else { continue }
+                guard try doing(.reading).authorize(.opening, record) else { continue }
                 for stored in try await records.open([record.row], isDecided: true, room: room) {
                     guard try visit(redacted(stored)) else { return }
                 }

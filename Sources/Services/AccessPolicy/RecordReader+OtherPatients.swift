@@ -64,8 +64,9 @@ extension RecordReader {
 
 }
 
-/// Denials follow links and permits do not. An objection is a person's, so it must not lapse when
-/// staff merge the Patient that carries it, or when the same person's records arrive as copies.
+/// Denials follow all links, and permits only merges. An objection is a person's, so it must not
+/// lapse when staff merge the Patient that carries it, or when the same person's records arrive as
+/// copies.
 extension RecordReader {
     /// The refusal by an objection on another of this member's Patients of the same person, or on
     /// another Patient of a joint record.
@@ -88,11 +89,36 @@ extension RecordReader {
             filed.subject = subject
             filed.share = nil
             let there = try access.decide(
-                filed, operation, for: request, caller, at: house, since: moment,
+                filed, operation, for: request, caller, at: environment, since: moment,
                 steps: RecordReader.stepsOverObjections + [.objection])
             if there.step == .objection { return there }
         }
         return nil
+    }
+
+    /// The permit that a refused record gets as one of a Patient that was merged with its own.
+    func mergedPermit(
+        for data: AccessedData, despite decision: AccessDecision,
+        _ decide: (AccessedData) throws -> AccessDecision
+    ) throws -> (data: AccessedData, decision: AccessDecision)? {
+
+        guard !decision.isPermitted, decision.step != .objection else { return nil }
+        for subject in try mergedSubjects(with: data) {
+            var filed = data
+            filed.subject = subject
+            let there = try decide(filed)
+            if there.isPermitted { return (filed, there) }
+        }
+        return nil
+    }
+
+    /// The subjects of the Patients that were merged with a record's.
+    func mergedSubjects(with data: AccessedData) throws -> [Identifier] {
+        // The links are cached, and most patients have none.
+        guard data.share == nil, let subject = data.subject, linkSource != nil,
+            try !localSubjects(linkedTo: subject, data).isEmpty
+        else { return [] }
+        return try records.index.merged(with: subject)
     }
 
     static let stepsOverObjections: [AccessStep] = [.emergency, .duty, .own, .order]

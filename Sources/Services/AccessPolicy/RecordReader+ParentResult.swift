@@ -11,10 +11,10 @@ extension RecordReader {
         }
         let result = try stored.parsed()
         guard let link = result.parentResult?["reference"]?.string,
-            result["status"]?.string != "entered-in-error",
+            !result.isEnteredInError,
             case .relative("Observation", let id, nil) = ReferenceTarget(link),
             let parent = try referenced(type: "Observation", id: id), parent.row.version > 1,
-            parent.data.subject == stored.sidecar.patient, try note(.opening, parent),
+            parent.data.subject == stored.sidecar.patient, try authorize(.opening, parent),
             let renamed = result.renamingParent(
                 try await records.open(parent.row, isDecided: true).parsed(), at: link)
         else { return stored }

@@ -36,10 +36,11 @@ extension RecordReader {
     private func tellsRecordsApart(like data: AccessedData) throws -> Bool {
         if try maySupport(data) || mayFollowSources(data) { return true }
         if access.rules.mayForbid, JointRecord.parameters[data.type] != nil { return true }
-        if data.sensitivity.isForbidden(by: house.restricted) { return true }
+        if data.sensitivity.isForbidden(by: environment.restricted) { return true }
         if isLimitedByRole, !RoleLimits.isAlwaysWithin(data, caller) { return true }
         if request.caller.scope?.grants.contains(where: { $0.query != nil }) == true { return true }
-        return try ([data.subject] + objectingSubjects(linkedTo: data)).contains { subject in
+        let others = try objectingSubjects(linkedTo: data) + mergedSubjects(with: data)
+        return try ([data.subject] + others).contains { subject in
             try access.rules(about: subject, for: caller, since: moment, granted: granted)
                 .contains(where: \.tellsRecordsApart)
         }

@@ -40,7 +40,7 @@ extension RecordReader {
             query.includes.isEmpty
             ? [] : try await includes.resolve(query.includes, with: page.found)
         let shown = try page.found.filter(audit.noteShown)
-        for found in page.linked { _ = try audit.reader.note(.listing, found) }
+        for found in page.linked { _ = try audit.reader.authorize(.listing, found) }
         let isWhole = query.cursor == nil && page.nextCursor == nil && !query.isCountOnly
         let hasCounted = try !isWhole && audit.noteCounted(plans, beside: shown)
         let naming = plans.first { SealedMark.query(beside: $0) != nil } ?? plans[0]
@@ -219,7 +219,7 @@ extension RecordReader {
             page = try records.index.history(query, in: scope)
         }
         let shown = try page.versions.filter {
-            try finding.note($0.row.type == "Patient" ? .listing : .opening, $0.of)
+            try finding.authorize($0.row.type == "Patient" ? .listing : .opening, $0.of)
         }
         if shown.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
         await records.bring(shown.map(\.row).filter { !$0.deleted })

@@ -39,7 +39,7 @@ extension RecordReader {
         data.entries = try RoleMark.entries(of: stored)
         var plain = self
         plain.deskTypes = []
-        if isOnlyClerk { plain.house.needsRelationship = false }
+        if isOnlyClerk { plain.environment.needsRelationship = false }
         return try !plain.decide(data, .read).isPermitted
     }
 
@@ -50,24 +50,24 @@ extension RecordReader {
 
     /// The member's policy as it applies to the caller's work with a record.
     func policy(for data: AccessedData, _ operation: AccessOperation) throws -> PolicyEnvironment {
-        var house = house
+        var environment = environment
         guard mayHide, operation != .export, caller.member == access.member, caller.isStaff else {
-            return house
+            return environment
         }
         if data.type == "Patient" {
             // An application gets no register of all patients through a clerk's desk.
             if registers || isOnlyClerk && request.caller.scope == nil {
-                house.needsRelationship = false
+                environment.needsRelationship = false
             }
         } else if deskTypes.contains(data.type) {
-            if data.share == nil || data.sensitivity.isEmpty { house.limitsRoles = false }
-            house.restricted = .none
-            if isOnlyClerk { house.needsRelationship = false }
-        } else if data.sensitivity.isForbidden(by: house.restricted),
+            if data.share == nil || data.sensitivity.isEmpty { environment.limitsRoles = false }
+            environment.restricted = .none
+            if isOnlyClerk { environment.needsRelationship = false }
+        } else if data.sensitivity.isForbidden(by: environment.restricted),
             try NeedToKnow(data, self)?.applies() == true
         {
-            house.restricted = .none
+            environment.restricted = .none
         }
-        return house
+        return environment
     }
 }

@@ -40,7 +40,7 @@ extension RecordReader: WriteAuthorizer {
         guard !seesAll, let found = try records.index.found(record: row.record),
             try !doing(interaction).judge(found, .write).decision.isPermitted
         else { return false }
-        guard try note(.listing, found) else { return true }
+        guard try authorize(.listing, found) else { return true }
         if try request.caller.scope?.allows(row.type, interaction, isPatients: true) == false {
             try requireScope(to: interaction, row.type, about: nil)
         }
@@ -97,7 +97,7 @@ extension RecordReader: WriteAuthorizer {
     /// concealed, since a duplicate must not be created.
     package func requireKnown(_ row: VersionRow) throws {
         guard let found = try records.index.found(record: row.record),
-            !seesAll || found.data.subject != nil, try !note(.listing, found)
+            !seesAll || found.data.subject != nil, try !authorize(.listing, found)
         else { return }
         throw NodeError(
             .conflict, "a matching \(row.type) already exists, but you may not see it",
@@ -113,7 +113,7 @@ extension RecordReader: WriteAuthorizer {
             guard let found = try records.index.found(record: row.record),
                 found.data.subject != nil
             else { continue }
-            _ = try note(.listing, found)
+            _ = try authorize(.listing, found)
         }
     }
 
@@ -125,12 +125,12 @@ extension RecordReader: WriteAuthorizer {
         let author = write.sidecar.author
         let isLetIn = request.caller.scope?.grants.contains { $0.context != "system" } ?? false
         let isLimited =
-            house.limitsRoles && request.caller.holds(.administrator)
+            environment.limitsRoles && request.caller.holds(.administrator)
             && !request.caller.holds(.practitioner) && !request.caller.holds(.nurse)
         for person in resource.identifiers.compactMap(\.person)
         where isLetIn || isLimited || person == author {
             if write.sidecar.type == "Patient" {
-                let known = try records.patients(ofPerson: person)
+                let known = try records.resources("Patient", ofPerson: person)
                 if known.contains(where: { $0.record == write.record }) { continue }
             } else if Guardianship(resource) == nil {
                 continue
@@ -179,7 +179,7 @@ extension RecordReader: WriteAuthorizer {
         }
         for id in ids {
             guard let file = try records.index.found(type: "Binary", fhirID: id),
-                try !note(.listing, file)
+                try !authorize(.listing, file)
             else { continue }
             throw NodeError(
                 .forbidden, "the resource refers to Binary/\(id), which you may not read",

@@ -29,7 +29,7 @@ package struct RecordReader: Sendable {
     package let access: AccessControl
     package let trail: AccessTrail
     package let caller: AccessCaller
-    var house: PolicyEnvironment
+    var environment: PolicyEnvironment
     /// `RuleTable.changes` from before anything was read.
     let moment: Int
     /// Whether no record at this node can be hidden from the caller.
@@ -37,9 +37,9 @@ package struct RecordReader: Sendable {
     /// Whether some of this member's own records may be hidden from some of its staff.
     let mayHide: Bool
     /// Why copies are unavailable without a quorum lease; `nil` if readable, or there are none.
-    let silence: NodeError?
+    let leaseError: NodeError?
     /// The same for sensitive copies, whose lease expires sooner.
-    var sensitiveSilence: NodeError?
+    var sensitiveLeaseError: NodeError?
     /// Extra rules for this request only.
     package var granted: [AccessRule] = []
     /// Whether it serves the intake queue. Its items are `r` only because nothing has classified
@@ -82,6 +82,17 @@ package struct RecordReader: Sendable {
         var reader = self
         reader.request.interactions = interactions
         return reader
+    }
+
+    /// Whether a record of this type could be hidden from the caller. It never depends on whether
+    /// one is.
+    package func mayLack(_ type: String) -> Bool {
+        rolesHide(type) || withheldCopies != nil || request.caller.scope != nil
+            || !request.unseen.isEmpty
+            || caller.isStaff
+                && (environment.needsRelationship || !environment.restricted.isEmpty
+                    || access.rules.mayForbid
+                    || access.shares.mayHaveCopies || isLimitedByRole)
     }
 
     // MARK: Collaborators
@@ -178,25 +189,26 @@ package struct RecordReader: Sendable {
             try requireScope(request.interactions, type)
             throw try records.state.missing(type, id)
         }
-        guard try note(operation == .export ? .export : .opening, found, operation) else {
+        guard try authorize(operation == .export ? .export : .opening, found, operation) else {
             try requireScope(request.interactions, type)
             let missing = try withholding(of: found.row) ?? records.state.missing(type, id)
-            throw try rests(found, operation) ? silence ?? sensitiveSilence ?? missing : missing
+            throw try awaitsLease(found, operation)
+                ? leaseError ?? sensitiveLeaseError ?? missing : missing
         }
         return found
     }
 
     /// Whether a copy is refused only because the quorum lease has expired.
-    private func rests(_ found: FoundRecord, _ operation: AccessOperation) throws -> Bool {
-        guard sensitiveSilence != nil, found.data.share != nil else { return false }
-        return try heard.judge(found, operation).decision.isPermitted
+    private func awaitsLease(_ found: FoundRecord, _ operation: AccessOperation) throws -> Bool {
+        guard sensitiveLeaseError != nil, found.data.share != nil else { return false }
+        return try ignoringLease.judge(found, operation).decision.isPermitted
     }
 
     /// A copy that decides as if the quorum lease were valid, ignoring a temporary outage.
-    package var heard: RecordReader {
+    package var ignoringLease: RecordReader {
         var reader = self
-        reader.house.isCurrent = true
-        reader.sensitiveSilence = nil
+        reader.environment.isCurrent = true
+        reader.sensitiveLeaseError = nil
         return reader
     }
 
@@ -254,7 +266,7 @@ package struct RecordReader: Sendable {
             guard try decide(theirs, operation).isPermitted else { return false }
         }
         guard found.row.type != "Binary", data != found.data else { return true }
-        return try doing(interaction).note(
+        return try doing(interaction).authorize(
             operation == .export ? .export : .opening, FoundRecord(row: stored.row, data: data),
             operation)
     }

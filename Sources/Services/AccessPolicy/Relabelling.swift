@@ -196,7 +196,7 @@ struct Relabelling {
     }
 
     private func write(_ one: Judged) async throws {
-        let request = WriteRequest(caller: caller)
+        let request = WriteRequest(caller: caller, reader: nil)
         let planner = try records.planner(request)
         let row = one.found.row
         let stored = try await records.open(row, isDecided: true)

@@ -98,12 +98,12 @@ enum RoleLimits {
 }
 
 extension RecordReader {
-    var isLimitedByRole: Bool { house.limitsRoles && RoleLimits.apply(to: caller) }
+    var isLimitedByRole: Bool { environment.limitsRoles && RoleLimits.apply(to: caller) }
 
     /// Whether the caller's roles hide a type, so that an empty list does not mean "none". A clerk
     /// also finds patients whose other records need a treatment relationship.
     package func rolesHide(_ type: String) -> Bool {
-        (isLimitedByRole || house.needsRelationship && isOnlyClerk)
+        (isLimitedByRole || environment.needsRelationship && isOnlyClerk)
             && !RoleLimits.reach(type, for: caller)
     }
 
@@ -111,7 +111,7 @@ extension RecordReader {
     /// caller, such as those that a claim cites. All other rules apply.
     package func withoutRoleLimits() -> RecordReader {
         var reader = self
-        reader.house.limitsRoles = false
+        reader.environment.limitsRoles = false
         return reader
     }
 
@@ -119,16 +119,16 @@ extension RecordReader {
     /// show their reasons: a clerk also bills those that state a diagnosis.
     package func forBilling() -> RecordReader {
         var reader = self
-        reader.house.unlimitedTypes = ["Encounter", "Procedure"]
+        reader.environment.unlimitedTypes = ["Encounter", "Procedure"]
         return reader
     }
 
     /// A copy for an invoice's form, which shows the names and quantities of a visit's orders and
     /// MUST NOT show more. Where staff see only patients whom they treat, it is no wider.
     package func forInvoicing() -> RecordReader {
-        guard !house.needsRelationship else { return self }
+        guard !environment.needsRelationship else { return self }
         var reader = self
-        reader.house.unlimitedTypes = ["MedicationRequest", "Procedure", "ServiceRequest"]
+        reader.environment.unlimitedTypes = ["MedicationRequest", "Procedure", "ServiceRequest"]
         return reader
     }
 }

@@ -91,13 +91,16 @@ package final class RuleTable: Sendable {
         return rules
     }
 
-    /// A patient's objections to another member's staff that affect any of these purposes.
+    /// A patient's objections to another member's staff that affect any of these purposes, on any
+    /// of the Patients that were merged into one.
     package func objections(
         of subject: Identifier, to member: Identifier, for purposes: Choice<PurposeOfUse>
     ) throws -> [AccessRule] {
         let staff = AccessCaller(
             person: member, member: member, roles: [.practitioner], attributes: [])
-        return try rules(of: subject, for: staff).filter {
+        return try ([subject] + index.merged(with: subject)).flatMap {
+            try rules(of: $0, for: staff)
+        }.filter {
             $0.kind == .objection && $0.provision.purposes.meets(purposes)
         }
     }

@@ -10,7 +10,7 @@ struct SearchAudit {
     /// Audits a result: a Patient as a listing, since staff search before opening one, and anything
     /// else as a read.
     func noteShown(_ found: FoundRecord) throws -> Bool {
-        try reader.note(found.row.type == "Patient" ? .listing : .opening, found)
+        try reader.authorize(found.row.type == "Patient" ? .listing : .opening, found)
     }
 
     /// Audits the named patients that a page reveals only through its total or next link. Returns
@@ -41,7 +41,7 @@ struct SearchAudit {
             guard subjects.count == 1, !subjects.isSubset(of: known) else { continue }
             known.formUnion(subjects)
             for found in page.found { _ = try noteShown(found) }
-            for found in page.linked { _ = try reader.note(.listing, found) }
+            for found in page.linked { _ = try reader.authorize(.listing, found) }
             hasNoted = true
         }
         return hasNoted
@@ -56,7 +56,7 @@ struct SearchAudit {
         guard subjects.count == 1, !subjects.isSubset(of: shown.map(\.data.subject)) else {
             return false
         }
-        for one in found { _ = try reader.note(.listing, one) }
+        for one in found { _ = try reader.authorize(.listing, one) }
         return true
     }
 }

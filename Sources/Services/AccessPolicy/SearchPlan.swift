@@ -124,7 +124,7 @@ struct SearchPlan {
     func requireIndexedChains(in scope: IndexScope, _ reader: RecordReader) throws {
         for query in queries {
             try reader.records.index.requireIndexedChains(query, in: scope) {
-                _ = try reader.doing(.search).note(.listing, $0)
+                _ = try reader.doing(.search).authorize(.listing, $0)
             }
         }
     }

@@ -10,7 +10,7 @@ extension AccessControl {
     ///
     /// - Throws: `NodeError`: `forbidden`.
     package func requireMayShare(_ patient: VersionRow, by caller: Caller) throws {
-        switch try house().model {
+        switch try environment().model {
         case .optOut: return
         case .optIn:
             throw NodeError(

@@ -50,7 +50,7 @@ package struct AllergyComparison<Item> {
         func codes(_ name: String) -> Set<String> {
             Set(resource[name]?.items("coding").compactMap { $0["code"]?.string } ?? [])
         }
-        guard ClinicalState.voidCode(of: resource) != "entered-in-error",
+        guard !resource.isEnteredInError,
             statements.count < Self.statementsMax
         else {
             return

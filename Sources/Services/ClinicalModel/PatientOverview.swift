@@ -63,16 +63,9 @@ package struct PatientOverview {
     }
 
     private mutating func readDeath(_ record: Identifier, _ reader: RecordReader) async throws {
-        let linked = try reader.compartment(record).versions(
-            type: "Patient", atMost: Self.recordsMax)
-        let (others, unread) = try await reader.readable(linked.filter { $0.record != record })
-        let all = try [patient] + others.map { try $0.parsed() }
-        if let date = all.compactMap({ $0["deceasedDateTime"]?.filled }).first {
-            death = localized("Deceased \(Local.day(date))")
-        } else if all.contains(where: { $0["deceasedBoolean"]?.bool == true }) {
-            death = localized("Deceased")
+        death = try await PatientHistory(of: record, reader).death().map { death in
+            death.time.map { localized("Deceased \(Local.day($0))") } ?? localized("Deceased")
         }
-        if unread > 0 { gaps.append(localized("A linked record cannot be read at the moment")) }
     }
 
     private mutating func readAllergies(_ record: Identifier, _ reader: RecordReader) async throws {
@@ -117,7 +110,7 @@ package struct PatientOverview {
         if reader.rolesHide("Observation") { weight.note = Self.hidden }
         let filters: [CodeFilter] = [
             .codes("code", BodySize.weightCodes),
-            .codes("status", ["cancelled", "entered-in-error"], negated: true),
+            .counted("Observation"),
         ]
         let latest = try reader.compartment(record).latest(
             types: ["Observation"], where: filters, atMost: Self.weightsMax)

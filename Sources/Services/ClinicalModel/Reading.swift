@@ -85,7 +85,8 @@ package struct Reading {
             }
             if !parts.isEmpty { return parts.joined(separator: ", ") }
         }
-        return resource["conclusion"]?.filled ?? name(of: resource["reasonCode"])
+        return resource["conclusion"]?.filled ?? name(of: resource["conclusionCode"])
+            ?? name(of: resource["reasonCode"])
     }
 
     /// "entered in error", "refuted" or, of a result, "cancelled" if the resource is void.
@@ -98,6 +99,10 @@ package struct Reading {
 
     /// Why it does not apply, or no longer: "stopped", "not done", "ended 1 January 2020".
     package func ending(nowMs: Int64) -> String? {
+        if resource.isNegated, RecordStatus.openOrder.contains(state ?? "") {
+            return resource.resourceType == "MedicationRequest"
+                ? "not to be given" : "not to be done"
+        }
         if let state, Self.endings.contains(state) { return state.replacing("-", with: " ") }
         guard state == "active" else { return nil }
         let periods =

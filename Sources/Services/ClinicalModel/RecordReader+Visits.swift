@@ -1,4 +1,5 @@
 package import AccessPolicy
+import Contracts
 package import FHIR
 import LedgerCore
 package import RecordStore
@@ -9,11 +10,13 @@ extension RecordReader {
 
     /// A Reference to a patient's open visit at this member; `nil` unless there is exactly one.
     package func openVisit(of patient: VersionRow) throws -> JSONObject? {
-        let subject = try records.index.subject(of: patient.record)
+        let subjects =
+            try [records.index.subject(of: patient.record)]
+            + records.index.merged(with: patient).map(\.data.subject)
         // A record must take the label of a visit that its author may not read.
         let visits = try forReception().compartment(patient.record).latest(
             types: ["Encounter"], where: [.codes("status", Self.openVisitStates)], atMost: 10
-        ).rows.filter { try records.index.subject(of: $0.record) == subject }
+        ).rows.filter { try subjects.contains(records.index.subject(of: $0.record)) }
         return visits.count == 1 ? .reference(visits[0].reference) : nil
     }
 }

@@ -24,7 +24,8 @@ extension IntakeService {
                 name: name, mediaType: first["contentType"]?.string ?? file.sidecar.mediaType,
                 sizeBytes: input.sizeBytes)
             if input.large != nil {
-                try await copy.upload(input, records, WriteRequest(caller: refiling.caller))
+                try await copy.upload(
+                    input, records, WriteRequest(caller: refiling.caller, reader: nil))
             }
             let next = try document.replacing(
                 attachments.map { old in

@@ -72,8 +72,9 @@ package struct Refiling: Sendable {
                 .updating(row.reference, with: resource, etag: row.etag),
                 provenance(of: dropped, [former?.reference, row.reference].compactMap { $0 }),
             ]
-        _ = try await BundleProcessor(records, WriteRequest(caller: caller)).transaction(
-            JSONObject.transaction(all).bytes, files: contents)
+        _ = try await BundleProcessor(records, WriteRequest(caller: caller, reader: nil))
+            .transaction(
+                JSONObject.transaction(all).bytes, files: contents)
         stored = try await records.open(try records.index.current(record: row.record) ?? row)
     }
 
@@ -87,7 +88,7 @@ package struct Refiling: Sendable {
         input.large = file
         let name = Filing.name(Array(old.utf8) + patient.rawBytes)
         let copy = Original(name: name, mediaType: mediaType, sizeBytes: file.sizeBytes)
-        try await copy.upload(input, records, WriteRequest(caller: caller))
+        try await copy.upload(input, records, WriteRequest(caller: caller, reader: nil))
         return copy.reference
     }
 

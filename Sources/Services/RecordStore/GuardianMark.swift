@@ -88,13 +88,14 @@ package enum GuardianMark {
 }
 
 extension RecordIndex {
-    /// A person's guardianships that have not ended at a given time, by `Sidecar.patient`.
+    /// A person's guardianships that have not ended at a given time, by `Sidecar.patient`. Each
+    /// also holds for the Patients that were merged with its own.
     ///
     /// - Parameter subject: restricts the result to this patient.
     package func guardianships(
         of person: Identifier, for subject: Identifier? = nil, atMs ms: Int64
     ) throws -> [Identifier: [Guardianship]] {
-        let prefix = "\(person)" + (subject.map { "/\($0)" } ?? "")
+        let prefix = "\(person)"
         // A prefix range: "0" follows "/" in ASCII.
         let rows = try ask {
             try $0.codes(
@@ -107,7 +108,9 @@ extension RecordIndex {
             guard parts.count == 3, let patient = Identifier(hex: String(parts[1])),
                 let guardianship = Guardianship(text: parts[2]), guardianship.untilMs >= ms
             else { continue }
-            found[patient, default: []].append(guardianship)
+            for ward in try [patient] + merged(with: patient) where subject ?? ward == ward {
+                found[ward, default: []].append(guardianship)
+            }
         }
         return found
     }

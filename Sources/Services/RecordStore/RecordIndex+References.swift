@@ -19,16 +19,6 @@ extension RecordIndex {
         }
     }
 
-    /// Whether a Patient of this subject is recorded as dead.
-    package func isDeceased(_ subject: Identifier) throws -> Bool {
-        let clauses: [IndexClause] = [
-            .subject(anyOf: [subject]),
-            .token(parameter: "deceased", anyOf: [.anySystem(code: "true")]),
-        ]
-        return try !rows(IndexQuery(type: "Patient", clauses: clauses, limit: 1), in: .whole)
-            .isEmpty
-    }
-
     /// The height of the block that wrote a version; 0 if that version is lost.
     func height(of record: Identifier, _ version: UInt32) throws -> UInt64 {
         try ask { try $0.version(record, UInt64(version)) }?.height ?? 0

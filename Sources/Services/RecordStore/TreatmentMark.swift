@@ -12,7 +12,7 @@ package enum TreatmentMark {
 
     /// Statuses and intents that establish no treatment.
     private static let void: Set<String> = [
-        "cancelled", "draft", "entered-in-error", "noshow", "option", "plan", "proposal",
+        "cancelled", "draft", RecordStatus.enteredInError, "noshow", "option", "plan", "proposal",
         "proposed", "revoked",
     ]
     private static let over: Set<String> = ["completed", "finished", "fulfilled", "inactive"]
@@ -31,7 +31,7 @@ package enum TreatmentMark {
         let status = resource["status"]?.string ?? ""
         guard !void.contains(status), !void.contains(resource["intent"]?.string ?? ""),
             type != "Appointment" || !unbooked.contains(status),
-            resource["doNotPerform"]?.bool != true
+            !resource.isNegated
         else { return [] }
         let period = resource["period"] ?? resource
         // An order is a point in time; an appointment counts even before its start.

@@ -34,7 +34,7 @@ struct BeginningTests {
         func write() async throws -> WriteReceipt {
             let written = try await node.records.create(
                 type: "Patient", body: Array(#"{"resourceType":"Patient"}"#.utf8),
-                WriteRequest(caller: caller))
+                WriteRequest(caller: caller, reader: nil))
             return try #require(written.receipt)
         }
         let snapshot = Mutex<[UInt8]>([])

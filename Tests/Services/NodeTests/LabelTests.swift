@@ -270,10 +270,10 @@ struct LabelTests {
                     let made = try await stage.records.create(
                         type: "Basic",
                         body: Array(#"{"resourceType":"Basic","code":{"text":"x"}}"#.utf8),
-                        WriteRequest(caller: caller))
+                        WriteRequest(caller: caller, reader: nil))
                     _ = try await stage.records.delete(
                         type: "Basic", id: try #require(made.row).fhirID,
-                        WriteRequest(caller: caller))
+                        WriteRequest(caller: caller, reader: nil))
                     return true
                 } catch let error as NodeError where error.code == .forbidden {
                     return false

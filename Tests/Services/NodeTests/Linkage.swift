@@ -177,7 +177,7 @@ extension Committer {
             record: record, previous: previous, content: [], secret: secret,
             commitment: Commitment(content: [], secret: secret), sidecar: sidecar,
             locator: Identifier(using: &random))
-        var intent = intentBytes([write], WriteRequest(caller: caller))
+        var intent = intentBytes([write], WriteRequest(caller: caller, reader: nil))
         if entry.group == .pseudonym {
             var altered = try Intent(bytes: intent)
             altered.nonce = patient

@@ -67,7 +67,7 @@ struct OutboxStage {
         let body = #"{"resourceType":"Patient","id":"\#(id)","name":[{"family":"\#(name)"}]}"#
         let outcome = try await records.update(
             type: "Patient", id: id, body: Array(body.utf8),
-            caller.map { WriteRequest(caller: $0) } ?? nodes.request())
+            caller.map { WriteRequest(caller: $0, reader: nil) } ?? nodes.request())
         return try required(outcome.receipt).transaction
     }
 

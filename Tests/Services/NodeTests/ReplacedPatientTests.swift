@@ -27,7 +27,7 @@ struct ReplacedPatientTests {
             let body = #"{"resourceType":"Patient","identifier":[\#(Self.number)]}"#
             return try await records.create(
                 type: "Patient", body: Array(body.utf8), ifNoneExist: "identifier=urn:mrn|4711",
-                WriteRequest(caller: hospital.caller)
+                WriteRequest(caller: hospital.caller, reader: nil)
             ).row?.fhirID
         }
         let first = try required(try await find())

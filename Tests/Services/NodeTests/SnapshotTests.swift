@@ -76,7 +76,7 @@ struct SnapshotTests {
         }
         let written = try await running.node.records.create(
             type: "Patient", body: TestNode.patient("Third"),
-            WriteRequest(caller: running.caller))
+            WriteRequest(caller: running.caller, reader: nil))
         let row = try #require(written.row)
         let proof = try await running.node.proofs.proof(of: row.record, version: nil, opening: true)
         let report = try ProofVerifier(trust: .genesis(stage.genesis), contracts: .standard).verify(

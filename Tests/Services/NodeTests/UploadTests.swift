@@ -221,7 +221,7 @@ import Vault
             tier: .ownKey, key: nil, evidence: .zero)
         _ = try await node.node.records.uploads.begin(
             id: nil, mediaType: "image/png", ifMatch: nil, lengthBytes: nil,
-            WriteRequest(caller: other))
+            WriteRequest(caller: other, reader: nil))
         try await node.stop()
     }
 

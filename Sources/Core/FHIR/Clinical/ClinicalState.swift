@@ -29,10 +29,10 @@ package enum ClinicalState: Equatable, Sendable {
 
     /// Why a record does not count; `nil` if it does.
     package static func voidCode(of resource: JSONView) -> String? {
-        let codes = resource.strings("status") + resource.codes("verificationStatus")
-        let isResult = ["DiagnosticReport", "Observation"].contains(resource.resourceType)
-        return (["entered-in-error", "refuted"] + (isResult ? ["cancelled"] : [])).first(
-            where: codes.contains)
+        let statuses = resource.strings("status")
+        let verifications = resource.codes("verificationStatus")
+        return RecordStatus.voidVerifications.first(where: verifications.contains)
+            ?? RecordStatus.void(resource.resourceType ?? "").first(where: statuses.contains)
     }
 
     /// An allergy has no abatement, so it needs no clock.

@@ -20,17 +20,20 @@ package enum MedicationState: Equatable, Sendable {
     /// overridden.
     package static let onHold = current("on hold")
 
+    /// An order not to give the medicine. Whoever lists or checks medicines must say so.
+    package static let prohibited = past("not to be given")
+
     /// - Parameter dispenses: the times at which the medicine was dispensed, oldest first.
     package init(_ resource: JSONView, nowMs: Int64, dispenses: [Int64] = []) {
         let status = resource["status"]?.string ?? "unknown"
-        if ["draft", "entered-in-error"].contains(status)
-            || ["proposal", "option"].contains(resource["intent"]?.string)
+        if status == "draft" || resource.isVoid
+            || RecordStatus.undecidedIntents.contains(resource["intent"]?.string ?? "")
         {
             self = .void
         } else if resource["medicationCodeableConcept"]?.hasCode(Self.absences) == true {
             self = ["active", "unknown"].contains(status) ? .absence : .void
-        } else if resource["doNotPerform"]?.bool == true {
-            self = status == "active" ? .past("not to be given") : .void
+        } else if resource.isNegated {
+            self = RecordStatus.openOrder.contains(status) ? .prohibited : .void
         } else if ["cancelled", "completed", "not-taken", "stopped"].contains(status) {
             self = .past(status.replacing("-", with: " "))
         } else if let end = MedicationCourse(resource).endMs(after: dispenses), end < nowMs {

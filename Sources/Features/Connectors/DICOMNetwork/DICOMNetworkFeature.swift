@@ -19,7 +19,7 @@ package enum DICOMNetworkFeature: PageContributor, StoreOwner {
         else { return nil }
         let reader = try RouteContext(handlers, call).reader
         let items = try await UnlistedOrders.find(reader).filter {
-            try reader.note(.opening, $0.found)
+            try reader.authorize(.opening, $0.found)
         }
         .map { WorkItem($0.title, path: "/orders/\($0.found.row.fhirID)", detail: $0.reason) }
         guard !items.isEmpty else { return nil }

@@ -47,6 +47,9 @@ package struct MedicationEntry: Sendable {
         return localized("\(given), dispensed instead of \(prescribed)")
     }
 
+    /// The line for an order not to give it.
+    package var prohibition: String { localized("Do not give: \(title)") }
+
     /// The CodeableConcepts in the record: the medicine's, and a contained one's ingredients.
     package var concepts: [JSONView] {
         guard let medicine = json.reference("medicationReference").flatMap(json.contained) else {
@@ -103,6 +106,9 @@ package struct MedicationList: Sendable {
     /// By the reference of their prescription, which may not be listed.
     package private(set) var dispenses: [String?: [Dispense]] = [:]
 
+    /// The orders not to give a medicine. They are among `past`, also without `withPast`.
+    package var prohibited: [MedicationEntry] { past.filter { $0.state == .prohibited } }
+
     /// The types of its entries.
     package static let types = ["MedicationRequest", "MedicationStatement"]
 
@@ -150,7 +156,7 @@ package struct MedicationList: Sendable {
         )
         .filter {
             try !rows.contains($0.row) && reader.judge($0, .read).decision.isPermitted
-                && reader.note(.opening, $0)
+                && reader.authorize(.opening, $0)
         }
         let sent = try await open(reports.map(\.row), reader).map { try $0.parsed() }
         for stop in past.map(\.json) + sent where stop["status"]?.string == "stopped" {

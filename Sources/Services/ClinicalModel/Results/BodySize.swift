@@ -10,19 +10,16 @@ package struct BodySize {
     package static let weightCodes = ["29463-7", "3141-9", "8350-1", "8351-9", "8339-4"]
     /// LOINC's body height: unspecified, lying, standing and measured.
     package static let heightCodes = ["8302-2", "8306-3", "8308-9", "3137-7"]
-    private static let factors: [String: Double] = [
-        "kg": 1, "g": 0.001, "[lb_av]": 0.453_592_37, "lb": 0.453_592_37, "cm": 1, "m": 100,
-        "[in_i]": 2.54, "in": 2.54,
-    ]
-
     /// `nil` without a date, an exact number or a known unit.
     package init?(_ observation: JSONView) {
         guard let quantity = observation.quantity("valueQuantity"), quantity.comparator == nil,
             let number = quantity.value, number > 0,
-            let factor = Self.factors[(quantity.code ?? quantity.unit ?? "").lowercased()],
+            let converted = ["kg", "cm"].lazy.compactMap({
+                Units.convert(number, from: quantity.code ?? quantity.unit ?? "", to: $0)
+            }).first,
             let ms = observation.clinicalDate?.timeMs
         else { return nil }
-        value = number * factor
+        value = converted
         atMs = ms
     }
 

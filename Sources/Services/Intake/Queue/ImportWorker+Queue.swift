@@ -106,7 +106,9 @@ extension ImportWorker {
     }
 
     private func write(_ item: QueueItem, as author: AccessRequest) async throws {
-        try await BundleProcessor(records, WriteRequest(caller: author.caller)).write([item.entry])
+        try await BundleProcessor(records, WriteRequest(caller: author.caller, reader: nil)).write([
+            item.entry
+        ])
     }
 
     /// Whether a queue item without a patient could be about this Patient.

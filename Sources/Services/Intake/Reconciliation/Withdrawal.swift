@@ -14,7 +14,7 @@ package enum Withdrawal: String, Sendable {
     /// The elements that a withdrawal may change.
     static let elements = ["clinicalStatus", "lifecycleStatus", "status", "verificationStatus"]
 
-    private static let error = "entered-in-error"
+    private static let error = RecordStatus.enteredInError
     private static let terms = "http://terminology.hl7.org/CodeSystem/"
     private static let systems = [
         "AllergyIntolerance": ("allergyintolerance-clinical", "allergyintolerance-verification"),

@@ -25,7 +25,7 @@ package struct PrivateRecordWriter: Sendable {
         let caller = Caller(
             person: isByNode ? committer.node : try standIn(), member: committer.member, roles: [],
             tier: .bearer, key: nil, evidence: .zero)
-        let request = WriteRequest(caller: caller)
+        let request = WriteRequest(caller: caller, reader: nil)
         let target = Planner.Target(
             record: record, previous: current.map(records.index.newest) ?? 0,
             type: PrivateRecord.type,

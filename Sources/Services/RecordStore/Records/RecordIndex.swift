@@ -6,6 +6,7 @@ package import LedgerCore
 package import NodeSupport
 package import SearchIndex
 package import struct LedgerCore.Digest
+import Synchronization
 
 /// The query index as the node uses it: rows of versions.
 package final class RecordIndex: Sendable {
@@ -17,6 +18,7 @@ package final class RecordIndex: Sendable {
     package let lost: LostVersions
     package let contributors: [any IndexContributor.Type]
     let tracker: ReindexTracker
+    let merges = Atomic(0)
 
     /// The search parameters used for indexing and searching.
     package var parameters: SearchParameters { tracker.parameters }

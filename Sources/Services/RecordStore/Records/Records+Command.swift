@@ -27,7 +27,7 @@ extension Records {
     ) async throws -> RefusalReason? {
         try requireOnline()
         let engine = committer.engine
-        let intent = committer.intentBytes(writes, WriteRequest(caller: caller))
+        let intent = committer.intentBytes(writes, WriteRequest(caller: caller, reader: nil))
         var joined: ReceivedIntent?
         if try JointCommit.isActive(state.overlay) {
             joined = try engine.ownIntent(

@@ -9,10 +9,15 @@ extension Records {
     /// record it is; its value is that person's id.
     package static let personSystem = "urn:cairn:person"
 
-    /// A person's own Patient records at this member: several if registered twice, with the
-    /// replaced ones last.
+    /// A person's own Patients at this member: those that name her, and those that were merged with
+    /// them. The replaced ones come last.
     package func patients(ofPerson person: Identifier) throws -> [VersionRow] {
-        try resources("Patient", ofPerson: person)
+        var rows = try resources("Patient", ofPerson: person)
+        for other in try rows.flatMap({ try index.merged(with: $0) })
+        where !rows.contains(other.row) {
+            rows.append(other.row)
+        }
+        return try replacedLast(rows)
     }
 
     /// The resources of a type that carry this person's identifier.
@@ -21,7 +26,10 @@ extension Records {
             parameter: "identifier",
             anyOf: [.exact(system: Records.personSystem, code: "\(person)")])
         let query = IndexQuery(type: type, clauses: [own, CopyMark.absent], limit: 8)
-        let rows = try index.rows(query, in: .whole).map(\.row)
+        return try replacedLast(index.rows(query, in: .whole).map(\.row))
+    }
+
+    private func replacedLast(_ rows: [VersionRow]) throws -> [VersionRow] {
         guard rows.count > 1 else { return rows }
         let replaced = try rows.filter { try index.isReplaced($0) }
         return rows.filter { !replaced.contains($0) } + replaced

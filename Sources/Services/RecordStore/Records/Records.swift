@@ -14,7 +14,7 @@ package import Vault
 /// ```swift
 /// let body = JSONObject(["resourceType": "Patient", "id": "ada", "active": true]).bytes
 /// _ = try await records.update(
-///     type: "Patient", id: "ada", body: body, WriteRequest(caller: caller))
+///     type: "Patient", id: "ada", body: body, WriteRequest(caller: caller, reader: nil))
 /// let patient = try await records.read(type: "Patient", id: "ada").parsed()
 /// ```
 ///

@@ -4,11 +4,16 @@ package import SearchIndex
 /// An internal index entry on a duplicate Patient that has a `replaced-by` link.
 package enum ReplacedMark {
     private static let parameter = "cairn-replaced"
+    /// Holds the FHIR id of the Patient that replaces it.
+    static let survivor = "cairn-replaced-by"
     static let type = "Patient"
 
     static func entries(of resource: JSONView) -> [SearchEntry] {
         guard resource.resourceType == type, resource.isReplaced else { return [] }
         return [SearchEntry(parameter, .token(system: nil, code: type))]
+            + Set(resource.survivorLinks.compactMap(\.patientID)).sorted().map {
+                SearchEntry(survivor, .token(system: nil, code: $0))
+            }
     }
 
     package static func isIn(_ entries: [SearchEntry]) -> Bool {

@@ -87,7 +87,7 @@ package struct IndexedVersion: Sendable {
         let more =
             FileMark.author(of: sidecar) + FileMark.names(in: served, sidecar)
             + EssentialMark.entries(of: served) + ParameterDefinition.entries(of: served, sidecar)
-            + RoleMark.entries(of: served, sidecar)
+            + RoleMark.entries(of: served, sidecar) + NegatedMark.entries(of: served)
         entries =
             SearchIndexer.entries(of: served, parameters: parameters) + marks + more
             + ContextMark.entries(of: served, sidecar) + SealedMark.entries(of: served)

@@ -69,7 +69,7 @@ package struct WriteRequest: Sendable {
 
     package init(
         caller: Caller, stamp: StampedRequest? = nil, idempotencyKey: String? = nil,
-        base: ServerBase? = nil, reader: (any WriteAuthorizer)? = nil
+        base: ServerBase? = nil, reader: (any WriteAuthorizer)?
     ) {
         self.reader = reader
         self.caller = caller

@@ -116,6 +116,11 @@ extension RecordIndex {
             }
             try store(next)
             try ask { try apply($0, rows) }
+            if rows.contains(where: {
+                $0.type == ReplacedMark.type && ReplacedMark.isIn($0.entries)
+            }) {
+                merges.add(1, ordering: .releasing)
+            }
             if rows.contains(where: { $0.type == ParameterDefinition.type }) {
                 try loadCustomParameters(&definitions)
             }

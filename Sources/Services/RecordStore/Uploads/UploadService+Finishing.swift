@@ -155,7 +155,8 @@ extension UploadService {
     private func finish(
         _ draft: inout UploadDraft, as write: PlannedWrite, _ request: WriteRequest
     ) async throws -> ReceivedIntent {
-        let stamped = WriteRequest(caller: request.caller, stamp: draft.stamp, base: request.base)
+        let stamped = WriteRequest(
+            caller: request.caller, stamp: draft.stamp, base: request.base, reader: nil)
         let intent = try ReceivedIntent(bytes: committer.intentBytes([write], stamped))
         let naming = try committer.naming(intent)
         try await draft.setIntent(intent)

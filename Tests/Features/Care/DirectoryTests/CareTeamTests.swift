@@ -26,7 +26,7 @@ struct CareTeamTests {
         let request = AccessRequest(
             try person.caller, purpose: .pubhlth, workstation: "test")
         let decision = try access.decide(
-            data, .read, for: request, access.caller(request.caller), at: access.house())
+            data, .read, for: request, access.caller(request.caller), at: access.environment())
         return decision.isPermitted ? decision.step : nil
     }
 
@@ -186,7 +186,7 @@ struct CareTeamTests {
         #expect(try await changed("PractitionerRole", second) == ["\(leaving)"])
         #expect(try await found("Practitioner", "active=false", at: hospital) == ["\(leaving)"])
         _ = try await hospital.records.delete(
-            type: "CareTeam", id: "t", WriteRequest(caller: hospital.caller))
+            type: "CareTeam", id: "t", WriteRequest(caller: hospital.caller, reader: nil))
         #expect(try await changed("CareTeam", second) == ["\(team)"])
 
         let oldest = try await found("Practitioner", "_sort=_lastUpdated", at: hospital)

@@ -51,7 +51,7 @@ import Testing
             _ = try await records.update(
                 type: study.type, id: study.fhirID,
                 body: Array(text.replacing(old, with: new).utf8),
-                WriteRequest(caller: person.caller))
+                WriteRequest(caller: person.caller, reader: nil))
         }
     }
 

@@ -102,7 +102,7 @@ import Testing
         #expect(refused.status == 422 && refused.shows("identifier"), "\(refused.text)")
         _ = try await network[0].node.records.update(
             type: "ImagingStudy", id: study.at("id") ?? "", body: Array(bens.utf8),
-            WriteRequest(caller: doctor.caller))
+            WriteRequest(caller: doctor.caller, reader: nil))
         #expect(try await doctor.get("/dicomweb/studies/2.25.2/metadata").status == 404)
         try await network.restart(network[0])
         _ = try await officer.stamp(

@@ -322,7 +322,8 @@ private struct Confidential: Importer {
         // What an import leaves that ends between its file and its transaction.
         let file = Array("mrn,name,dob,date,weight_kg\nurn:mrn|\(rows[2])\n".utf8)
         try await Original(name: "cut", mediaType: "text/csv", sizeBytes: file.count).upload(
-            ImportInput(file, source: ""), member.node.records, WriteRequest(caller: nurse.caller))
+            ImportInput(file, source: ""), member.node.records,
+            WriteRequest(caller: nurse.caller, reader: nil))
         try await network.restart(member)
         try await nurse.wait("/api/v1/intake/cut", for: "interrupted")
         try await member.put("Patient", "l", #","identifier":[{"system":"urn:mrn","value":"L-1"}]"#)

@@ -126,7 +126,7 @@ import Testing
                 // 0.5.0 checked nothing.
                 _ = try await stage.member.node.records.update(
                     type: "Observation", id: String(result.dropFirst("Observation/".count)),
-                    body: Array(bens.utf8), WriteRequest(caller: stage.doctor.caller))
+                    body: Array(bens.utf8), WriteRequest(caller: stage.doctor.caller, reader: nil))
                 try await stage.ben.wait(path, for: "Drawn from [removed]")
                 #expect(try await stage.status(of: result + "/_history/2") == [200, 404, 404])
             }

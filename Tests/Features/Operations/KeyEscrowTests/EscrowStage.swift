@@ -137,7 +137,7 @@ final class EscrowStage: Sendable {
         }
     }
 
-    func request() -> WriteRequest { WriteRequest(caller: third.caller) }
+    func request() -> WriteRequest { WriteRequest(caller: third.caller, reader: nil) }
 
     /// Stores a patient at the owner's node and gives its id.
     func patient(_ name: String) async throws -> String {

@@ -43,7 +43,7 @@ import Testing
             let stale = try await node.records.planUpdate(
                 type: "Patient", id: "7",
                 body: JSONObject(["resourceType": "Patient", "id": "7"]).bytes,
-                WriteRequest(caller: caller))
+                WriteRequest(caller: caller, reader: nil))
             try await stage.net[0].put("Patient", "7")
             let refusal = try await node.records.commit(
                 [stale], by: caller, with: Wire.encode(command), to: .prescriptions)

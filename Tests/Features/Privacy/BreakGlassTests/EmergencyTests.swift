@@ -54,7 +54,7 @@ struct EmergencyTests {
             evidence: .zero)
         let objection = AccessRule(.objection, source: .zero, .init(.anyone))
         try access.rules.put([objection], from: .zero, about: try required(row.subject))
-        var house = try access.house()
+        var house = try access.environment()
         house.isCurrent = false
         house.restricted = .all
         return try access.decide(

@@ -93,7 +93,7 @@ struct ConsentContextTests {
 
         for (type, id) in [("Encounter", "v"), ("PractitionerRole", "r"), ("Observation", id)] {
             _ = try await hospital.records.delete(
-                type: type, id: id, WriteRequest(caller: test.caller))
+                type: type, id: id, WriteRequest(caller: test.caller, reader: nil))
         }
         #expect(try await auditor.refusal(ofVisit)?.code == .notFound)
         // Nobody can tell any more whose the deleted one was.

@@ -37,7 +37,7 @@ struct ConsentTests {
             evidence: .zero)
         let decision = try access.decide(
             data, .read, for: AccessRequest(caller, purpose: purpose, workstation: "test"),
-            access.caller(caller), at: access.house())
+            access.caller(caller), at: access.environment())
         return decision.isPermitted ? decision.step : nil
     }
 
@@ -94,7 +94,7 @@ struct ConsentTests {
         _ = try await clinic.wait(for: "Observation", record)
         for (type, id) in [("Encounter", "deleted"), ("Observation", "\(record)")] {
             _ = try await hospital.records.delete(
-                type: type, id: id, WriteRequest(caller: hospital.caller))
+                type: type, id: id, WriteRequest(caller: hospital.caller, reader: nil))
         }
         try await TwoNodes.eventually("the copy is taken back") {
             try clinic.records.index.current(record: record) == nil

@@ -288,7 +288,7 @@ struct GuardianScopeTests {
         #expect(!said.isEmpty)
         for (type, id) in [("Patient", "41"), ("RelatedPerson", "mother")] {
             _ = try await hospital.records.delete(
-                type: type, id: id, WriteRequest(caller: hospital.caller))
+                type: type, id: id, WriteRequest(caller: hospital.caller, reader: nil))
         }
         try await TwoNodes.eventually("it ends with what made her a guardian") {
             try said.allSatisfy { try state.basis($0)?.endedBecause == "guardianship-over" }

@@ -117,7 +117,8 @@ struct LaterConsentTests {
         let ada = try await Speaking(.patient, at: hospital)
         let patient = try await hospital.put("Patient", "41", ada.identifier)
         let upload = try FileUpload(
-            hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+            hospital.records, mediaType: "text/plain",
+            WriteRequest(caller: hospital.caller, reader: nil))
         try await upload.append([1, 2, 3])
         let file = try required(try await upload.finish().row).record
         try await hospital.put("Practitioner", "author")
@@ -174,7 +175,8 @@ struct LaterConsentTests {
         _ = try await clerk.give(.end(last, reason: "withdrawn"), witness: witness)
         try await Self.wait("he reads the letter", for: [doctor], [copies[1]], areRead: true)
         _ = try await hospital.records.delete(
-            type: "DocumentReference", id: "\(letter)", WriteRequest(caller: hospital.caller))
+            type: "DocumentReference", id: "\(letter)",
+            WriteRequest(caller: hospital.caller, reader: nil))
         try await Self.wait("it is deleted", for: [doctor], [copies[1]], areRead: false)
         #expect(try await nodes.stopAndVerify() == [])
     }

@@ -151,7 +151,7 @@ struct ErasureTests {
             // Where something is hidden, a file that no record names is its author's alone.
             try await stage.forbid(nurse, try await stage.create("Patient"))
             let request = WriteRequest(
-                caller: stage.node.caller, base: ServerBase("http://localhost/fhir"))
+                caller: stage.node.caller, base: ServerBase("http://localhost/fhir"), reader: nil)
             let given = #"{"resourceType":"Binary","id":"17","contentType":"text/plain"}"#
             _ = try await stage.records.update(
                 type: "Binary", id: "17", body: Array(given.utf8), request)

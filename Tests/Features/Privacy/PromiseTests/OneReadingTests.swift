@@ -21,12 +21,16 @@ import Testing
         /^\/fhir(?!.*\$summary)|\/(timeline|download)$/
     }
 
+    /// These offer only what a new record can refer to: the newest records of one Patient.
+    private static let pickers = ["plan", "referral", "opinion"].map { "/care/patients/{id}/" + $0 }
+
     /// Every GET route without parameters or with only a patient or a visit, so that a new one
     /// takes part by itself.
     private static let patterns =
         Sweep.routes.filter { $0.permission != .open }.map(\.pattern).filter { pattern in
             let rest = pattern.replacing(/(Patient|patients|visits)\/\{id\}/, with: "")
             return !rest.contains("{") && !pattern.contains(storedAsIs)
+                && !pickers.contains(pattern)
                 && !pattern.contains(/\/(events|stream)$/)
         } + ["/fhir/Observation/$lastn?patient={id}&category=laboratory"]
 
@@ -180,6 +184,7 @@ import Testing
         #expect(listed.shows("\(id)"))
         var end = WireBasisCommand()
         end.end.basis = id.bytes.field
+        end.end.reason = "withdrawn"
         try await twin.account.stamp("basis", Wire.encode(end))
         await waitUntilShared(true)
     }

@@ -111,7 +111,7 @@ struct ReleaseAnswerTests {
         let nurse = try await Speaking(.nurse, at: hospital)
         let body = #"{"resourceType":"Binary","contentType":"text/plain","data":"aGVsbG8="}"#
         let made = try await hospital.records.create(
-            type: "Binary", body: Array(body.utf8), WriteRequest(caller: nurse.caller))
+            type: "Binary", body: Array(body.utf8), WriteRequest(caller: nurse.caller, reader: nil))
         let file = try required(made.row).reference
         try await hospital.put("Patient", "41")
         func name(_ attachment: String) async throws {

@@ -136,7 +136,8 @@ struct OrderTests {
             #","identifier":[{"system":"urn:cairn:member","value":"\#(laboratory.member)"}]"#)
         for patient in ["41", "42"] { try await hospital.put("Patient", patient) }
         let upload = try FileUpload(
-            hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+            hospital.records, mediaType: "text/plain",
+            WriteRequest(caller: hospital.caller, reader: nil))
         try await upload.append([1, 2, 3])
         let file = try required(try await upload.finish().row).record
         func about(_ patient: String) -> String {

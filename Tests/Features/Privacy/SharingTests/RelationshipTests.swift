@@ -67,7 +67,7 @@ struct RelationshipTests {
         try await stage.visit("c", of: "41")
         try await stage.visit("a", of: "41", status: "entered-in-error")
         _ = try await hospital.records.delete(
-            type: "Encounter", id: "b", WriteRequest(caller: hospital.caller))
+            type: "Encounter", id: "b", WriteRequest(caller: hospital.caller, reader: nil))
         try await stage.settle()
         #expect(try stage.opened().count == 3)
         #expect(try await doctor.refusal(old) == nil)
@@ -187,7 +187,7 @@ struct RelationshipTests {
         let share = try #require(try stage.opened().first)
         try await stage.hospital.erase(patient)
         _ = try await stage.hospital.records.delete(
-            type: "Encounter", id: "a", WriteRequest(caller: stage.hospital.caller))
+            type: "Encounter", id: "a", WriteRequest(caller: stage.hospital.caller, reader: nil))
         try await stage.waitForPurge(of: share)
         try await stage.nodes.stop()
     }

@@ -24,7 +24,7 @@ struct SharedFilesTests {
     ) async throws -> Identifier {
         let upload = try FileUpload(
             party.records, id: id.map { "\($0)" }, mediaType: "text/plain",
-            WriteRequest(caller: party.caller))
+            WriteRequest(caller: party.caller, reader: nil))
         try await upload.append(content)
         return try required(try await upload.finish().row).record
     }
@@ -88,7 +88,8 @@ struct SharedFilesTests {
         let copy = try required(clinic.records.index.current(record: file))
         // The one with which it came is gone by then.
         _ = try await hospital.records.delete(
-            type: "DocumentReference", id: "\(first)", WriteRequest(caller: hospital.caller))
+            type: "DocumentReference", id: "\(first)",
+            WriteRequest(caller: hospital.caller, reader: nil))
         try await TwoNodes.eventually("the other one is left") {
             try clinic.records.index.found(naming: copy).count == 1
         }
@@ -105,7 +106,7 @@ struct SharedFilesTests {
         let again = try SharingParty(nodes.node, clinic.caller)
         try await Self.wait(for: [6], in: file, at: again)
         _ = try await hospital.records.delete(
-            type: "Binary", id: "\(file)", WriteRequest(caller: hospital.caller))
+            type: "Binary", id: "\(file)", WriteRequest(caller: hospital.caller, reader: nil))
         try await TwoNodes.eventually("the deletion arrives") {
             try again.records.index.current(record: file)?.deleted == true
         }
@@ -327,8 +328,10 @@ struct SharedFilesTests {
         let bundle =
             #"{"resourceType":"Bundle","type":"transaction","entry":["#
             + entries.joined(separator: ",") + "]}"
-        _ = try await BundleProcessor(hospital.records, WriteRequest(caller: hospital.caller))
-            .process(Array(bundle.utf8))
+        _ = try await BundleProcessor(
+            hospital.records, WriteRequest(caller: hospital.caller, reader: nil)
+        )
+        .process(Array(bundle.utf8))
         _ = try await hospital.create(
             "Observation", #","status":"final","code":{"text":"x"},"# + about)
         // Nothing comes but by hand.

@@ -192,7 +192,8 @@ struct SharingMeetsTests {
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
         let upload = try FileUpload(
-            hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+            hospital.records, mediaType: "text/plain",
+            WriteRequest(caller: hospital.caller, reader: nil))
         try await upload.append([1, 2, 3])
         let file = try #require(try await upload.finish().row).record
         var shares: [Digest] = []

@@ -61,7 +61,8 @@ struct SharingTests {
             let later = try await sender.create("Observation", Self.about(id))
             _ = try await reader.wait(for: "Observation", later)
             _ = try await sender.records.delete(
-                type: "Observation", id: "\(later)", WriteRequest(caller: sender.caller))
+                type: "Observation", id: "\(later)",
+                WriteRequest(caller: sender.caller, reader: nil))
             try await TwoNodes.eventually("the deletion arrives") {
                 try reader.records.ledgerHistory(of: later).count == 2
             }
@@ -161,7 +162,7 @@ struct SharingTests {
         let patient = try await hospital.create("Patient", Self.name)
         _ = try await hospital.share("\(patient)", with: clinic.member)
         _ = try await clinic.wait(for: "Patient", patient)
-        let request = WriteRequest(caller: clinic.caller)
+        let request = WriteRequest(caller: clinic.caller, reader: nil)
         let body = Array(#"{"resourceType":"Patient","id":"\#(patient)"}"#.utf8)
         let changed = await #expect(throws: NodeError.self) {
             try await clinic.records.update(
@@ -206,7 +207,8 @@ struct SharingTests {
         for size in [1_000, 9 << 20] {
             let content = [UInt8](repeating: UInt8(truncatingIfNeeded: size >> 3), count: size)
             let upload = try FileUpload(
-                hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+                hospital.records, mediaType: "text/plain",
+                WriteRequest(caller: hospital.caller, reader: nil))
             try await upload.append(content)
             files.append((try #require(try await upload.finish().row).record, content))
         }
@@ -261,7 +263,8 @@ struct SharingTests {
         var files: [Identifier] = []
         for _ in 0..<2 {
             let upload = try FileUpload(
-                hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+                hospital.records, mediaType: "text/plain",
+                WriteRequest(caller: hospital.caller, reader: nil))
             try await upload.append([1, 2, 3])
             let file = try #require(try await upload.finish().row).record
             try await hospital.put(

@@ -15,7 +15,7 @@ extension PassService {
         let sent = try copies.read(grant.scope.id)?.first { $0.record == copy && !$0.isRecalled }
         func export(_ record: Identifier) throws -> VersionRow {
             guard sent?.sources.contains(record) == true, let found = try grant.covered(record),
-                try grant.reader.note(.export, found, .export)
+                try grant.reader.authorize(.export, found, .export)
             else { throw NodeError(.notFound, "the summary has no such record") }
             return found.row
         }
@@ -38,7 +38,7 @@ extension PassService {
                         .unavailable, "the records have just changed", hint: "try again")
                 }
                 answer.classes |= found.data.sensitivity.bits
-                if answer.summary != nil { _ = try grant.reader.note(.export, found, .export) }
+                if answer.summary != nil { _ = try grant.reader.authorize(.export, found, .export) }
             }
         case .proofs(let records):
             answer.proofs = try await RecordProofs(

@@ -12,7 +12,7 @@ struct VisitNote {
     let resource: JSONView
 
     var author: String { resource.items("author").first?["display"]?.string ?? "" }
-    var isRetracted: Bool { resource["status"]?.string == "entered-in-error" }
+    var isRetracted: Bool { resource.isEnteredInError }
     var isAmended: Bool { resource["docStatus"]?.string == "amended" }
     var text: String {
         let data = resource.items("content").first?["attachment"]?["data"]?.string
@@ -81,7 +81,7 @@ extension PassService {
             ])
             let written = try await access.records.update(
                 type: VisitNote.type, id: id, body: resource.bytes, ifMatch: former?.row.etag,
-                WriteRequest(caller: filer()))
+                WriteRequest(caller: filer(), reader: nil))
             guard let row = written.row else { throw Self.refusal }
             let note = TravelPass.Note(record: row.record, version: row.version)
             if former == nil { pass.notes.append(note) } else { pass.notes[number - 1] = note }
@@ -110,7 +110,7 @@ extension PassService {
         let restricted = draft.restricted == true ? Sensitivity.restricted.bit : 0
         let labels = Set(Choice<Sensitivity>(bits: classes | restricted).codes)
             .union(SensitivityLabel(of: words, by: access.records.sensitivity).codes)
-        let error = draft.retracts == true ? "entered-in-error" : nil
+        let error = draft.retracts == true ? RecordStatus.enteredInError : nil
         let attachment = JSONObject([
             "contentType": "text/plain; charset=utf-8",
             "data": Base64.encode(Array(draft.text.utf8)),

@@ -38,7 +38,7 @@ struct CareReader: RouteHandler {
     /// An `unaudited` record as the caller may read it, audited; `nil` if it is hidden.
     func shown(_ record: CareRecord) throws -> CareRecord? {
         guard let found = try records.index.found(record: record.stored.row.record),
-            try reader.mayRead(found), try reader.note(.opening, found)
+            try reader.mayRead(found), try reader.authorize(.opening, found)
         else { return nil }
         return try CareRecord(record.stored, for: reader)
     }
@@ -87,13 +87,15 @@ struct CareReader: RouteHandler {
         return try await reader.search(query)
     }
 
-    /// This member's records of exactly this Patient: a search also finds those of linked ones.
+    /// This member's records of this Patient and those merged with it. A search also finds copies.
     func ownRecords(
         _ type: String, of patient: CareRecord, _ parameters: [(name: String, value: String)],
         atMost limit: Int = listMax
     ) async throws -> [CareRecord] {
-        try await search(type, [("patient", patient.id)] + parameters, atMost: limit)
-            .filter { !$0.isCopy && $0.patientID == patient.id }
+        let ids =
+            try [patient.id] + records.index.merged(with: patient.stored.row).map(\.row.fhirID)
+        return try await search(type, [("patient", patient.id)] + parameters, atMost: limit)
+            .filter { !$0.isCopy && $0.patientID.map(ids.contains) == true }
     }
 
     /// With the clinic's offset, so that its date is the clinic's day.

@@ -4,6 +4,8 @@ import CairnKit
 struct CareRecord {
     let stored: StoredVersion
     let json: JSONView
+    /// Whether it is a Patient, read for a caller, of a person who has died.
+    private(set) var isDeceased = false
 
     /// The elements of an Appointment or Encounter that the front desk needs.
     private static let scheduling: Set<String> = [
@@ -25,6 +27,9 @@ struct CareRecord {
     /// Keeps only the elements that a desk needs, if the reader may not see the rest.
     init(_ stored: StoredVersion, for reader: RecordReader) throws {
         self.stored = stored
+        if stored.row.type == "Patient" {
+            isDeceased = try reader.access.isDeceased(stored.row.record)
+        }
         let whole = try stored.parsed()
         guard try reader.hidesReasons(of: stored) else {
             json = whole
@@ -53,10 +58,6 @@ struct CareRecord {
     var nameAndBirth: String {
         line(name, json["birthDate"]?.string.map { localized("born \(Local.date($0))") })
     }
-    var isDeceased: Bool {
-        json["deceasedDateTime"] != nil || json["deceasedBoolean"]?.bool == true
-    }
-
     /// The FHIR id of the Patient whom it is about.
     var patientID: String? {
         guard let text = PatientCompartment.subject(of: json),

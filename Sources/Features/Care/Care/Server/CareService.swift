@@ -25,7 +25,7 @@ final class CareService: RecordNoticeSource {
 
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
         let living = try reader.request.own.sorted().filter {
-            try !reader.records.index.isDeceased($0)
+            try !reader.access.isDeceased(subject: $0)
         }
         guard !living.isEmpty else { return [] }
         let now = Int64(clamping: nowMs)

@@ -96,12 +96,6 @@ func searchLiteral(_ text: String) -> String {
     text.map { "\\$,|".contains($0) ? "\\\($0)" : String($0) }.joined()
 }
 
-extension IndexClause {
-    static func status(_ codes: [String]) -> IndexClause {
-        .token(parameter: "status", anyOf: codes.map(TokenMatch.anySystem))
-    }
-}
-
 extension JSONObject {
     /// A resource's `meta` with sensitivity classes as labels.
     static func labels(_ classes: some Sequence<String>) -> JSONObject {

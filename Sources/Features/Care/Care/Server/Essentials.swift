@@ -26,6 +26,7 @@ struct Essentials {
     private var medicines = Group()
     /// Why there may be more, as sentences.
     private var gaps: [String]
+    private var mayLack = true
 
     /// - Parameters:
     ///   - chosen: the references of the records that the writer has attached.
@@ -36,16 +37,20 @@ struct Essentials {
     ) async throws {
         let record = patient.stored.row.record
         let list = try await MedicationList(of: record, in: care.reader)
-        let found = try await care.searchPage(
-            "AllergyIntolerance", [("patient", patient.id)], atMost: SearchQuery.countMax)
+        let found = try await PatientHistory(of: record, care.reader).allergies()
         gaps = try await care.reader.missing.members(asking: record).map { translated($0.sentence) }
         if !list.unread.isEmpty || !found.unread.isEmpty || care.reader.withheldCopies != nil {
             gaps.append(localized("Some records cannot be read at the moment."))
         }
-        for allergy in try found.versions.map({ try CareRecord($0) })
-        where ClinicalState.isCurrent(allergy: allergy.json) {
+        for allergy in try found.versions.map({ try CareRecord($0) }) {
             try allergies.add(Self.words(allergy), allergy.stored, chosen: chosen, care)
         }
+        // Beside the allergies, so that they stay when the writer leaves out the medicines.
+        for entry in list.prohibited {
+            try allergies.add(entry.prohibition, entry.stored, chosen: chosen, care)
+        }
+        mayLack = (["AllergyIntolerance"] + MedicationList.types).contains(
+            where: care.reader.mayLack)
         for entry in list.current {
             let text = line(entry.title, entry.detail)
             if withMedicines || chosen.contains(entry.stored.row.reference) {
@@ -90,7 +95,8 @@ struct Essentials {
             }
         }
         let scope = localized("Only the records that the writer may read are listed.")
-        html.paragraph((gaps + [scope]).joined(separator: " "), style: "quiet")
+        let caveats = gaps + (mayLack ? [scope] : [])
+        if !caveats.isEmpty { html.paragraph(caveats.joined(separator: " "), style: "quiet") }
     }
 
     /// For the screen, before the letter is printed.

@@ -25,7 +25,7 @@ enum Correction: String, CaseIterable, Codable, Sendable {
         }
     }
 
-    /// Types whose `status` can be `entered-in-error`.
+    /// Types whose `status` can say that they are entered in error.
     private static let withStatus: Set<String> = [
         "Appointment", "CarePlan", "CareTeam", "ClinicalImpression", "Communication", "Composition",
         "DiagnosticReport", "DocumentReference", "Encounter", "EpisodeOfCare",
@@ -58,7 +58,7 @@ enum Correction: String, CaseIterable, Codable, Sendable {
 
     /// The resource as entered in error. A clinical status must not remain (ait-2, con-4, con-5).
     static func retracted(_ resource: JSONView, type: String) -> JSONObject {
-        let code = "entered-in-error"
+        let code = RecordStatus.enteredInError
         guard let system = verified[type] else {
             let name = type == "Goal" ? "lifecycleStatus" : "status"
             return resource.revised(without: [name, "docStatus"]).adding([name: code])

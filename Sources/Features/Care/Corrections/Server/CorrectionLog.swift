@@ -137,7 +137,7 @@ final class CorrectionLog: Sendable {
         for row in try changed("Provenance", .isCorrection) {
             do { rows += try await targets(of: row) } catch { unread = error }
         }
-        let codes = ["amended", "corrected", "entered-in-error"].map(TokenMatch.anySystem)
+        let codes = ["amended", "corrected", RecordStatus.enteredInError].map(TokenMatch.anySystem)
         for (type, parameter) in CorrectionLog.statuses {
             rows += try changed(type, .token(parameter: parameter, anyOf: codes))
         }

@@ -314,14 +314,6 @@ struct Corrector {
     }
 }
 
-extension JSONView {
-    var isEnteredInError: Bool {
-        let code = "entered-in-error"
-        return self["status"]?.string == code || self["lifecycleStatus"]?.string == code
-            || self["verificationStatus"]?.hasCode([code]) == true
-    }
-}
-
 extension AccessControl {
     func name(ofMember member: Identifier) throws -> String {
         try state.member(member)?.description_p.name ?? "Another member"

@@ -44,7 +44,8 @@ struct MovedRecords: MoveRule {
                 entries.append(removal(of: [before], from: patient, by: Self.agent(try caller())))
             }
             guard !entries.isEmpty else { continue }
-            try await BundleProcessor(records, WriteRequest(caller: try caller())).write(entries)
+            try await BundleProcessor(records, WriteRequest(caller: try caller(), reader: nil))
+                .write(entries)
         }
     }
 

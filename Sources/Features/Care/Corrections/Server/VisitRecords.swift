@@ -14,7 +14,8 @@ struct VisitRecords {
     /// The system of the identifier by which an Invoice names its visit.
     private static let invoicedVisit = "urn:cairn:invoiced-visit"
     private static let isValid = IndexClause.token(
-        parameter: "status", anyOf: ["cancelled", "entered-in-error"].map(TokenMatch.anySystem),
+        parameter: "status",
+        anyOf: ["cancelled", RecordStatus.enteredInError].map(TokenMatch.anySystem),
         negated: true)
 
     private let visit: StoredVersion

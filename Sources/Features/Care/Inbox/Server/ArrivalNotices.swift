@@ -30,7 +30,7 @@ extension AccessControl {
             .filter { $0.value > beforeMs && $0.value <= nowMs }
             .sorted { ($0.value, $0.key) < ($1.value, $1.key) }
             .suffix(AccessControl.arrivalsMax)
-        let heard = listener.heard
+        let heard = listener.ignoringLease
         var all = [Arrival]()
         for (id, atMs) in given {
             if let arrival = try arrival(id, atMs, for: heard) { all.append(arrival) }
@@ -122,7 +122,7 @@ package struct NoticeReader: Sendable {
             guard name.count == 2,
                 let found = try reader.records.index.found(type: name[0], fhirID: name[1])
             else { continue }
-            _ = try reader.heard.note(.listing, found)
+            _ = try reader.ignoringLease.authorize(.listing, found)
         }
     }
 }

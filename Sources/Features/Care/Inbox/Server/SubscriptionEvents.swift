@@ -190,7 +190,7 @@ extension Subscriptions {
                 let record = Identifier(hex: id),
                 let found = try access.records.index.found(record: record)
             {
-                guard try reader.note(.listing, found) else { return nil }
+                guard try reader.authorize(.listing, found) else { return nil }
                 focus = found.row.reference
             }
             return SubscriptionDocument.Event(event: event, reference: focus)

@@ -39,7 +39,7 @@ struct Order {
     /// Whether it asks for something to be done, unlike a proposal, a plan or a prohibition.
     var isActionable: Bool {
         resource["intent"]?.string?.hasSuffix("order") == true
-            && resource["doNotPerform"]?.bool != true
+            && !resource.isNegated
     }
 
     /// Whose worklists it belongs on. Without a category or a known code that is both, so that it

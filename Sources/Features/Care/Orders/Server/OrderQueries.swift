@@ -6,8 +6,6 @@ extension IndexClause {
         .token(parameter: parameter, anyOf: codes.map { .anySystem(code: $0) })
     }
 
-    static func status(_ statuses: [String]) -> IndexClause { codes("status", statuses) }
-
     /// Results of any of these ServiceRequests.
     static func basedOn(_ ids: some Sequence<String>) -> IndexClause {
         .reference(

@@ -52,7 +52,7 @@ package struct OrderReader: Sendable {
     /// as part of a shared record.
     func isAddressedHere(copy: FoundRecord) throws -> Bool {
         try access.decide(
-            copy.data, .read, for: reader.request, reader.caller, at: try access.house(),
+            copy.data, .read, for: reader.request, reader.caller, at: try access.environment(),
             steps: [.order]
         ).isPermitted
     }

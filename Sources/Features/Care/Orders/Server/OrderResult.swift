@@ -13,7 +13,7 @@ struct ResultPart {
     /// The statuses of a result that changed after it was final.
     static let revisedStatuses = ["amended", "corrected", "appended"]
     static let finalStatuses = ["final"] + revisedStatuses
-    static let withdrawnStatuses = ["cancelled", "entered-in-error"]
+    static let withdrawnStatuses = RecordStatus.void("Observation")
 
     /// Names a version in the same way at every member.
     static func key(_ row: VersionRow) -> String { "\(row.record)/\(row.version)" }

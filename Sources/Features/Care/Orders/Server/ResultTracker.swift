@@ -121,7 +121,7 @@ final class ResultTracker: Sendable {
     private func candidates(beside known: [PendingResult]) throws -> [FoundRecord] {
         let now = access.clock()
         let recent = DateMatch.within(days: ResultTracker.recentDays, of: now)
-        let closed = IndexClause.status(["completed", "revoked", "entered-in-error"])
+        let closed = IndexClause.status(["completed", "revoked", RecordStatus.enteredInError])
         let revised = IndexClause.status(ResultPart.revisedStatuses + ResultPart.withdrawnStatuses)
         let kinds: [[IndexClause]] = [
             [.status(Order.openStatuses), .hasResult(.isReported)],
@@ -237,7 +237,7 @@ final class ResultTracker: Sendable {
                 return try OrderFacts(
                     requester: await order.requester(in: records), acknowledged: order.acknowledged,
                     isTest: !order.departments.isEmpty,
-                    isClosedElsewhere: order.status == "entered-in-error"
+                    isClosedElsewhere: order.status == RecordStatus.enteredInError
                         || order.status == "completed" && order.acknowledgements.isEmpty)
             }
         }

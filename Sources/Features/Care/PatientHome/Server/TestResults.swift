@@ -12,7 +12,7 @@ struct TestResult {
     let measurement: Measurement?
 
     /// Its value must not be shown.
-    var isWithdrawn: Bool { ["cancelled", "entered-in-error"].contains(status) }
+    var isWithdrawn: Bool { RecordStatus.void("Observation").contains(status) }
     var isChanged: Bool { isWithdrawn || ["amended", "appended", "corrected"].contains(status) }
     var level: Interpretation.Level {
         isWithdrawn ? .unknown : measurement?.interpretation.level ?? .unknown
@@ -131,8 +131,7 @@ struct TestResults {
     /// `nil` for a report that only groups values.
     private func report(_ stored: StoredVersion) throws -> TestResult? {
         let reading = Reading(resource: try stored.parsed())
-        let findings = ["conclusion", "conclusionCode", "presentedForm"]
-        guard findings.contains(where: { reading.resource[$0] != nil }) else { return nil }
+        guard reading.resource.statesFinding else { return nil }
         return TestResult(
             title: reading.title, path: "\(account.path)#\(stored.row.reference)",
             status: reading.state ?? "",

@@ -86,7 +86,7 @@ struct MatchResponder: MemberCallHandler {
     func match(_ demographics: Demographics, for asker: Caller) async throws
         -> MatchAnswer.Match?
     {
-        guard try access.house().model != .optIn else { return nil }
+        guard try access.environment().model != .optIn else { return nil }
         let own = IndexScope { [access] in try access.records.index.found($0).data.share == nil }
         let likely = try links.index.candidates(for: demographics, in: own).filter {
             $0.grade != .possible

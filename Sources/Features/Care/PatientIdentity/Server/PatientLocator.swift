@@ -66,7 +66,7 @@ final class PatientLocator: Sendable {
     /// Why a reader may not ask about a local Patient; `nil` if they may. It takes what sharing the
     /// patient's records would take.
     func refusal(of patient: IndexedPatient, for reader: RecordReader) throws -> NodeError? {
-        var house = try access.house()
+        var house = try access.environment()
         guard house.model != .optIn else {
             return NodeError(
                 .forbidden, "in this network, members reveal a patient only with their consent",

@@ -8,7 +8,7 @@ package struct PatientReader: Sendable {
 
     /// Audits and opens a Patient; `nil` where the caller may not see it.
     func show(_ patient: IndexedPatient, as kind: AccessNote.Kind) async throws -> ShownPatient? {
-        guard try reader.note(kind, patient.found) else { return nil }
+        guard try reader.authorize(kind, patient.found) else { return nil }
         let stored = try await reader.opened(patient.found.row)
         return ShownPatient(
             patient: patient, stored: stored, resource: try stored.parsed(),

@@ -117,7 +117,7 @@ struct ExtractOperation: RouteHandler {
         let current = Set(try entries.compactMap { try $0.parsed()["resource"] }.map(key))
         let criteria = [
             ("derived-from", row.reference), ("identifier", Extraction.answerSystem + "|"),
-            ("status:not", "entered-in-error"),
+            ("status:not", RecordStatus.enteredInError),
         ]
         return try await QuestionnaireHandler(context: context)
             .search("Observation", criteria, atMost: 2 * Extraction.observationsMax)
@@ -126,7 +126,7 @@ struct ExtractOperation: RouteHandler {
                 guard !current.contains(key(observation)) else { return nil }
                 return JSONObject.entry(
                     "PUT", stored.row.reference,
-                    resource: observation.setting(["status": "entered-in-error"]),
+                    resource: observation.setting(["status": RecordStatus.enteredInError]),
                     ifMatch: stored.row.etag)
             }
     }

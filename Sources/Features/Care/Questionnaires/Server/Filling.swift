@@ -173,7 +173,8 @@ struct Filling {
                 let last = try await newest(
                     "Observation",
                     [
-                        ("code", "29463-7,3141-9"), ("status:not", "cancelled,entered-in-error"),
+                        ("code", BodySize.weightCodes.joined(separator: ",")),
+                        ("status:not", RecordStatus.void("Observation").joined(separator: ",")),
                         ("date", "le\(time)"),
                     ]),
                 let warning = plausibility.weightChange(toKg: kg, at: time, from: try last.parsed())

@@ -66,7 +66,7 @@ extension QuestionnaireHandler {
         let form = try await questionnaire(call.resourceID(1), reader)
         let id = patient.row.fhirID
         let json = try patient.parsed()
-        guard json["deceasedDateTime"] == nil, json["deceasedBoolean"]?.bool != true else {
+        guard try !node.access.isDeceased(patient.row.record) else {
             throw NodeError(.conflict, "this patient has died", hint: "check the patient")
         }
         let accounts = [("patient", id), ("identifier", Records.personSystem + "|")]

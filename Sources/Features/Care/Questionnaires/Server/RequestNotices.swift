@@ -42,7 +42,7 @@ struct RequestNotices: UrgentNoticeSource {
             }
         }
         let caller = reader.request.caller
-        let own = try reader.request.own.filter { try !reader.records.index.isDeceased($0) }
+        let own = try reader.request.own.filter { try !reader.access.isDeceased(subject: $0) }
         if !own.isEmpty {
             try add(Self.asked, [("status", "requested")]) {
                 $0.data.subject.map(own.contains) == true

@@ -61,7 +61,7 @@ extension ClinicalDocumentsFeature: PageContributor {
             ], sort: .lastUpdatedDescending, limit: listedMax)
         var items: [WorkItem] = []
         for found in try reader.records.index.rows(query, in: reader.scope)
-        where try reader.note(.opening, found) {
+        where try reader.authorize(.opening, found) {
             let stored = try await reader.opened(found.row)
             let reading = Reading(resource: try stored.parsed())
             let facts = [

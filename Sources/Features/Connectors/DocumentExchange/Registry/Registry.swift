@@ -105,7 +105,7 @@ struct Registry {
         if found.isEmpty, let one = try await open(type, record: Identifier(oid: uniqueID)) {
             found = [one]
         }
-        found.removeAll { $0.uniqueID != uniqueID || $0.status == "entered-in-error" }
+        found.removeAll { $0.uniqueID != uniqueID || $0.status == RecordStatus.enteredInError }
         return found.filter { !$0.isCopy } + found.filter(\.isCopy)
     }
 

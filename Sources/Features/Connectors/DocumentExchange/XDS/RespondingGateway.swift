@@ -43,7 +43,7 @@ final class RespondingGateway: Sendable {
     /// caller may read them, so it may be told. What it may not read stays absent.
     func noteWithheld(among found: [FoundRecord]) throws {
         for one in found where try !reader.mayRead(one) {
-            _ = try reader.note(.listing, one)
+            _ = try reader.authorize(.listing, one)
             hasWithheld.withLock { $0 = true }
         }
     }

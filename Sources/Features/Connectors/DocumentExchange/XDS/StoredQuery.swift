@@ -250,7 +250,8 @@ struct StoredQuery {
 extension Registered {
     /// Whether it is a DocumentEntry or a SubmissionSet.
     fileprivate var isInXDS: Bool {
-        status != "entered-in-error" && (row.type == Registry.document || json.isSubmissionSet)
+        status != RecordStatus.enteredInError
+            && (row.type == Registry.document || json.isSubmissionSet)
     }
 
     /// What it refers to, with the type of each association.

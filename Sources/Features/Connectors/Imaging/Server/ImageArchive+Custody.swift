@@ -21,7 +21,7 @@ extension ImageArchive {
             let studies =
                 held[uid] != nil
                 ? [] : try catalog.find(withInstances: [uid], [CopyMark.absent], in: reader.scope)
-            for found in studies where try reader.note(.listing, found) {
+            for found in studies where try reader.authorize(.listing, found) {
                 let study = try await catalog.study(found)
                 guard study.isServed else { continue }
                 for instance in study.instances { held[instance.uid] = instance }

@@ -30,7 +30,7 @@ struct RecordingDocument: Sendable {
 
     /// Whether the console offers it as a recording, without having opened its file.
     var isOffered: Bool {
-        Self.isMarked(attachment) && json["status"]?.string != "entered-in-error"
+        Self.isMarked(attachment) && !json.isEnteredInError
     }
 
     var title: String { json["description"]?.string ?? attachment["title"]?.string ?? "Recording" }

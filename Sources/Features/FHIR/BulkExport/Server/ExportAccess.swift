@@ -68,7 +68,7 @@ struct DownloadCheck {
     private func note(_ exported: ExportedVersion, isDeletion: Bool) async throws -> Bool {
         guard let found = try reader.records.index.found(record: exported.record),
             try reader.mayRead(found),
-            try reader.mayExport(found), try reader.note(.export, found, .export)
+            try reader.mayExport(found), try reader.authorize(.export, found, .export)
         else { return false }
         guard found.row.version != exported.version, !isDeletion else { return true }
         // The exported version may be more sensitive than the newest, or about another patient.

@@ -182,7 +182,7 @@ final class ExportRun {
         guard !page.isEmpty else { return [] }
         let decided = try await audited { reader in
             try await matching(page.filter(reader.mayRead), reader)
-                .filter { try reader.note(.listing, $0) }
+                .filter { try reader.authorize(.listing, $0) }
                 .map { found in
                     // Copies belong to a patient's combined record, but not to this member's own.
                     let isForeign = found.data.share != nil && !request.isAboutPatients

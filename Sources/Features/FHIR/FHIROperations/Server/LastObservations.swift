@@ -17,7 +17,7 @@ extension OperationHandler {
         try await reader.scan(try await reader.list(matching: search)) { stored in
             let record = try Record(stored)
             if !hasStatus,
-                ["cancelled", "entered-in-error"].contains(record.resource["status"]?.string)
+                record.resource.isVoid
             {
                 return true
             }

@@ -19,7 +19,8 @@ extension ProfileService {
             + wanted.sorted { $0.key < $1.key }.map { .updating("\(Self.type)/\($0)", with: $1) }
         guard !entries.isEmpty else { return }
         do {
-            try await BundleProcessor(records, WriteRequest(caller: caller)).write(entries)
+            try await BundleProcessor(records, WriteRequest(caller: caller, reader: nil)).write(
+                entries)
         } catch let error as NodeError {
             throw NodeError(
                 error.code,

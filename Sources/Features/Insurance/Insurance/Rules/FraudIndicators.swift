@@ -25,10 +25,8 @@ struct FraudIndicators {
             facts.citedRecords.filter { types.contains($0.resourceType ?? "") }
         }
         deathDay = ServiceDay.last(
-            of: facts.deathDay ?? cited("Patient").first?["deceasedDateTime"]?.string)
-        visits = cited("Encounter").filter {
-            !["planned", "cancelled", "entered-in-error"].contains($0["status"]?.string ?? "")
-        }.map { visit in
+            of: facts.deathDay ?? cited("Patient").first.flatMap { Death(of: $0) }?.time)
+        visits = cited("Encounter").filter(\.counts).map { visit in
             let period = visit.period("period")
             let start = period?.start.flatMap(FHIRTime.range)
             let isOver = visit["status"]?.isString("finished") == true

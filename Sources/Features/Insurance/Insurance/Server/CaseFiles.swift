@@ -23,7 +23,7 @@ struct Insured: Codable, Sendable {
             first?.text
             ?? (parts.isEmpty ? reference?["display"]?.string ?? "" : parts.joined(separator: " "))
         birthDate = patient?["birthDate"]?.string
-        deathDate = patient?["deceasedDateTime"]?.string
+        deathDate = patient.flatMap { Death(of: $0) }?.time
         let all = (patient?.identifiers ?? []) + (reference?.identifiers ?? [])
         identifiers = all.prefix(Self.identifiersMax).compactMap { identifier in
             identifier.system.flatMap { system in identifier.value.map { "\(system)|\($0)" } }

@@ -119,7 +119,7 @@ struct CaseStore: Sendable {
     func write(_ writes: [Write], by caller: Caller) async throws -> UInt32 {
         let turn = await records.turns.take(writes.map { "\($0.type)/\($0.id)" })
         defer { turn.end() }
-        let request = WriteRequest(caller: caller)
+        let request = WriteRequest(caller: caller, reader: nil)
         let planned = try plan(writes, by: caller)
         do {
             _ = try await records.committer.commit(
@@ -135,7 +135,7 @@ struct CaseStore: Sendable {
 
     /// The next versions of resources. The ledger refuses them if another write comes first.
     func plan(_ writes: [Write], by caller: Caller) throws -> [PlannedWrite] {
-        let request = WriteRequest(caller: caller)
+        let request = WriteRequest(caller: caller, reader: nil)
         let planner = try records.planner(request, isCommitted: true)
         let key = try key
         let nowMs = Int64(clamping: records.clock())

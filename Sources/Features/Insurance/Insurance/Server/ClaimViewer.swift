@@ -125,7 +125,8 @@ struct ClaimViewer: InsurancePart {
             try !ledger.isErased(entry),
             let found = try records.index.found(record: record),
             parties.isStaff(reader) || found.data.subject.map(reader.request.own.contains) == true,
-            try reader.judge(found, .read).decision.isPermitted, try reader.note(.opening, found)
+            try reader.judge(found, .read).decision.isPermitted,
+            try reader.authorize(.opening, found)
         else { return nil }
         return found
     }

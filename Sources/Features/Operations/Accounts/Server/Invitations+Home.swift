@@ -62,7 +62,9 @@ extension Invitations: MemberCallHandler {
         let likeness = patient.details.likeness(to: try await records.open(row).parsed())
         let isForWard =
             try invitation.purpose != .patient
-            && !records.patients(ofPerson: invitation.person).contains { $0.record == record }
+            && !records.resources("Patient", ofPerson: invitation.person).contains {
+                $0.record == record
+            }
         // Staff judge an adult's spelling. A guardian's twins may differ by little else.
         guard patient.isWard == isForWard, likeness > (isForWard ? .similar : .different),
             invitation.birthDate == nil || invitation.birthDate == patient.birthDate

@@ -30,10 +30,8 @@ struct PatientChart {
         json["birthDate"]?.string.flatMap { $0.count == "2000-01-01".count ? $0 : nil }
     }
 
-    func requireLiving() throws {
-        guard json["deceasedDateTime"] != nil || json["deceasedBoolean"]?.bool == true else {
-            return
-        }
+    func requireLiving(_ access: AccessControl) throws {
+        guard try access.isDeceased(row.record) else { return }
         throw NodeError(
             .conflict, translatable("this patient is recorded as deceased"),
             hint: translatable("check that this is the right chart"))

@@ -108,7 +108,8 @@ final class IssuerService: BridgeCallHandler {
         let body = try prescription.dispense(supply, id: Self.fhirID(id), by: performers)
         let author = try author(preferring: prescription.prescriber)
         let write = try await records.planUpdate(
-            type: Self.type, id: Self.fhirID(id), body: body.bytes, WriteRequest(caller: author))
+            type: Self.type, id: Self.fhirID(id), body: body.bytes,
+            WriteRequest(caller: author, reader: nil))
         var fill = WireForeignFill()
         fill.network = call.network.bytes.field
         fill.partner = call.member.bytes.field
@@ -186,7 +187,7 @@ final class IssuerService: BridgeCallHandler {
         _ = try await records.update(
             type: Self.type, id: stored.row.fhirID,
             body: ForeignRecall.marking(json, lot: recall.lot).bytes, ifMatch: stored.row.etag,
-            WriteRequest(caller: author(preferring: stored.sidecar.author)))
+            WriteRequest(caller: author(preferring: stored.sidecar.author), reader: nil))
     }
 
     /// Updates the status of a lock's MedicationDispense. The caller must hold that lock's mutex.
@@ -197,7 +198,7 @@ final class IssuerService: BridgeCallHandler {
         else { return nil }
         let stored = try await records.open(row)
         let statuses: [WireForeignFill.Stage: String] = [
-            .dispensed: "completed", .released: "cancelled", .undone: "entered-in-error",
+            .dispensed: "completed", .released: "cancelled", .undone: RecordStatus.enteredInError,
             .unknown: "unknown",
         ]
         let json = try stored.parsed()
@@ -213,7 +214,7 @@ final class IssuerService: BridgeCallHandler {
         let written = try await records.update(
             type: Self.type, id: row.fhirID,
             body: json.setting(["status": status, "whenHandedOver": time]).bytes, ifMatch: row.etag,
-            WriteRequest(caller: author))
+            WriteRequest(caller: author, reader: nil))
         return try await records.open(written.row ?? row)
     }
 

@@ -97,7 +97,8 @@ package final class EventRepository: Sendable {
                 _ = try await Committer.$withholdsSizes.withValue(isPrivate) {
                     try await committer.commit(
                         writes,
-                        intentBytes: committer.intentBytes(writes, WriteRequest(caller: caller)),
+                        intentBytes: committer.intentBytes(
+                            writes, WriteRequest(caller: caller, reader: nil)),
                         stamps: [], caller: caller, idempotency: nil)
                 }
             }
@@ -114,7 +115,7 @@ package final class EventRepository: Sendable {
         _ json: [UInt8], type: String, id: String, _ timeMs: Int64, _ caller: Caller
     ) async throws -> PlannedWrite {
         var random = SystemRandomNumberGenerator()
-        let planner = try records.planner(WriteRequest(caller: caller))
+        let planner = try records.planner(WriteRequest(caller: caller, reader: nil))
         let target = Planner.Target(
             record: Identifier(using: &random), previous: 0, type: type, fhirID: id, position: 0,
             lastUpdatedMs: timeMs)

@@ -17,6 +17,8 @@ package struct MedicationProfile: Sendable {
     let nowMs: Int64
     package internal(set) var allergies: [Entry] = []
     package internal(set) var medicines: [Entry] = []
+    /// Orders not to give a medicine.
+    var prohibited: [Entry] = []
     /// Medicines that have run out or were stopped, and may still act.
     var finished: [(entry: Entry, endMs: Int64)] = []
     /// Current orders that the one being checked renews. They are no duplicates of it.

@@ -62,6 +62,8 @@ struct SafetyCheck {
             noteInteractions(product, current, entry, &report)
         }
         noteFinished(product, &report)
+        noteProhibitions(medicine, product, &report)
+
         // One text may name two medicines.
         var named = product
         named.substances.removeAll { $0.kind != .ingredient }
@@ -74,6 +76,24 @@ struct SafetyCheck {
         noteQuantity(medicine, product, &report)
         for gap in patient.gaps { report.skip(gap) }
         return report
+    }
+
+    /// As wide as an allergy, since the order may name a whole group.
+    private func noteProhibitions(
+        _ medicine: ProposedMedicine, _ product: Product, _ report: inout SafetyReport
+    ) {
+        for entry in patient.prohibited {
+            let barred = resolve(allergy: entry.item)
+            noteDoubts(barred, "The prohibited medicine", entry.item, nil, &report)
+            guard
+                let reason = overlap(
+                    product, barred, isSameCode: medicine.sharesCode(with: entry.item),
+                    isAllergy: true)
+            else { continue }
+            report.alert(
+                .contraindication, .severe, "Not to be given: \(entry.sentence) \(reason)",
+                [entry.record])
+        }
     }
 
     private func noteFinished(_ product: Product, _ report: inout SafetyReport) {

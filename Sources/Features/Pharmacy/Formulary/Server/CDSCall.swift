@@ -53,7 +53,7 @@ struct CDSCall {
         let asking = try context.reader.request
         let reader = try access.reader(asking, access.trail(), access.records).sending(
             to: service.receiver)
-        for found in sent where try !reader.note(.export, found, .export) {
+        for found in sent where try !reader.authorize(.export, found, .export) {
             return report.skip("\(Self.name) was not asked: access changed during the check.")
         }
         try await reader.trail.settle(reader.request)

@@ -8,10 +8,6 @@ extension MedicationProfile {
     ]
 
     private static let weightCodes = BodySize.weightCodes
-    private static let kilograms = [
-        "kg": 1, "g": 0.001, "[lb_av]": 0.453_592_37, "lb": 0.453_592_37, "lbs": 0.453_592_37,
-        "[oz_av]": 0.028_349_523,
-    ]
     /// Searched for one that has a value.
     private static let weightsMax = 5
     /// How long a finished course still interacts: the length of most short courses.
@@ -32,6 +28,9 @@ extension MedicationProfile {
         let person = try reader.combined(patient.row.record)
         let linked = person.patients.filter { $0.row.record != patient.row.record }
         try readDemographics([patient] + (try await open(linked, reader)))
+        if death == nil, try reader.access.isDeceased(patient.row.record) {
+            note(.undated, in: patient.row.record)
+        }
         for stored in try await open(try reader.list("AllergyIntolerance", of: person), reader) {
             let json = try stored.parsed()
             if ClinicalState.isCurrent(allergy: json) { allergies.append(try entry(stored, json)) }
@@ -41,6 +40,7 @@ extension MedicationProfile {
         medicines = try list.current.map {
             try entry($0.stored, try JSONDocument(parsing: $0.stored.served()).root)
         }
+        prohibited = try list.prohibited.map { try entry($0.stored, $0.json) }
         for past in list.past {
             if let reason = past.json["statusReason"]?.concept {
                 var stop = try entry(past.stored, past.json)
@@ -96,7 +96,7 @@ extension MedicationProfile {
     {
         let start = ContinuousClock.now
         var opened = [StoredVersion]()
-        for record in found where try reader.note(.opening, record) {
+        for record in found where try reader.authorize(.opening, record) {
             do { opened.append(try await reader.opened(record.row)) } catch let error as NodeError
                 where error.isOfOne(since: start)
             {
@@ -109,17 +109,17 @@ extension MedicationProfile {
     private mutating func readDemographics(_ patients: [StoredVersion]) throws {
         for stored in patients {
             let json = try stored.parsed()
-            if let date = json["deceasedDateTime"]?.filled {
-                death = (
-                    "Deceased: the patient died on \(FHIRTime.words(String(date.prefix(10)))).",
-                    stored.row.record
-                )
-            } else if json["deceasedBoolean"]?.bool == true, death == nil {
-                death = ("Deceased: the patient is recorded as having died.", stored.row.record)
+            if let recorded = Death(of: json), death == nil || recorded.day != nil {
+                note(recorded, in: stored.row.record)
             }
             readAge(born: json["birthDate"]?.string)
             isFemale = isFemale ?? ["female": true, "male": false][json["gender"]?.string]
         }
+    }
+
+    private mutating func note(_ recorded: Death, in record: Identifier) {
+        let fact = recorded.day.map { "died on \(FHIRTime.words($0))" }
+        death = ("Deceased: the patient \(fact ?? "is recorded as having died").", record)
     }
 
     mutating func readAge(born: String?) {
@@ -136,7 +136,7 @@ extension MedicationProfile {
     {
         guard
             let (kg, atMs, record) = try await measured(
-                Self.weightCodes, Self.kilograms, patient, reader)
+                Self.weightCodes, "kg", patient, reader)
         else { return }
         weight = (kg, atMs, record)
         guard let months = ageMonths, months < 18 * 12 else { return }
@@ -151,17 +151,17 @@ extension MedicationProfile {
     mutating func height(around ms: Int64, _ patient: StoredVersion, _ reader: RecordReader)
         async throws -> (cm: Double, record: Identifier)?
     {
-        let units = ["cm": 1, "m": 100, "mm": 0.1, "[in_i]": 2.54, "in": 2.54]
+
         guard
             let (cm, atMs, record) = try await measured(
-                ["8302-2", "8306-3", "8308-9", "3137-7"], units, patient, reader),
+                BodySize.heightCodes, "cm", patient, reader),
             abs((atMs ?? ms) - ms) <= Duration.days(ageMonths ?? 0 < 12 ? 30 : 180).signedMs
         else { return nil }
         return (cm, record)
     }
 
     private mutating func measured(
-        _ codes: [String], _ units: [String: Double], _ patient: StoredVersion,
+        _ codes: [String], _ unit: String, _ patient: StoredVersion,
         _ reader: RecordReader
     ) async throws -> (Double, Int64?, Identifier)? {
         for record in try await reader.observations(of: patient, codes: codes).prefix(
@@ -170,9 +170,10 @@ extension MedicationProfile {
             guard let json = try await open([record], reader).first?.parsed(),
                 let quantity = json.quantity("valueQuantity"), quantity.comparator == nil,
                 let value = quantity.value, value > 0,
-                let factor = units[(quantity.code ?? quantity.unit ?? "").lowercased()]
+                let converted = Units.convert(
+                    value, from: quantity.code ?? quantity.unit ?? "", to: unit)
             else { continue }
-            return (value * factor, json.clinicalDate?.timeMs, record.row.record)
+            return (converted, json.clinicalDate?.timeMs, record.row.record)
         }
         return nil
     }
@@ -190,7 +191,7 @@ extension RecordReader {
                 type: "Observation",
                 parameters: [
                     ("patient", patient.row.reference), (parameter, values.joined(separator: ",")),
-                    ("status", "preliminary,final,amended,corrected,unknown"),
+                    ("status:not", RecordStatus.void("Observation").joined(separator: ",")),
                 ])
             for one in try await list(matching: query) { found[one.row.record] = one }
         }
@@ -206,7 +207,7 @@ extension MedicationEntry {
     /// When a past medicine ended; `nil` if it was never taken. One that arrived already stopped
     /// has only its own dates: the time of an import says nothing.
     fileprivate var lastTakenMs: Int64? {
-        guard json["doNotPerform"]?.bool != true,
+        guard !json.isNegated,
             ["active", "completed", "stopped"].contains(json["status"]?.string)
         else { return nil }
         let changedMs = stored.sidecar.lastUpdatedMs

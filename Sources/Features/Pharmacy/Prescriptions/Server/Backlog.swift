@@ -83,10 +83,14 @@ struct PrescriptionWorker: Sendable {
     private func followDeath(of record: Identifier) throws {
         let index = pharmacy.records.index
         guard try index.current(record: record)?.type == "Patient",
-            try pharmacy.issuer.isDeceased(record), let subject = try index.subject(of: record)
+            let subject = try index.subject(of: record)
         else { return }
-        for row in try index.records(ofSubject: subject, type: "MedicationRequest") {
-            backlog.add(.record(row.record))
+        let access = pharmacy.issuer.access
+        guard try access.isDeceased(record) else { return }
+        for subject in try access.subjects(ofPersonWith: subject) {
+            for row in try index.records(ofSubject: subject, type: "MedicationRequest") {
+                backlog.add(.record(row.record))
+            }
         }
     }
 

@@ -57,9 +57,12 @@ final class Issuer: Sendable {
         let firstAuthor: Identifier
         /// `nil` if its subject is not registered here.
         let patient: VersionRow?
+        /// Whether any Patient of that person records a death, which holds it.
         let isDeceased: Bool
+        /// Whether its own Patient does, which ends it. A link may be undone.
+        let hasOwnDeath: Bool
 
-        var isEnded: Bool { order.isEnded || isDeceased }
+        var isEnded: Bool { order.isEnded || hasOwnDeath }
         var isActive: Bool {
             MedicationOrder.activeStatuses.contains(order.status) && !isDeceased && patient != nil
         }
@@ -67,13 +70,13 @@ final class Issuer: Sendable {
 
     let ledger: PrescriptionLedger
     let disclosures: Disclosures
-    let linkSources: [any PatientLinkSource]
+
     let turns = KeyedMutex()
 
     init(_ ledger: PrescriptionLedger, _ services: FeatureServices) {
         self.ledger = ledger
         disclosures = services[ShareExchange.self].disclosures
-        linkSources = services.all((any PatientLinkSource).self)
+
     }
 
     var access: AccessControl { ledger.access }
@@ -115,7 +118,8 @@ final class Issuer: Sendable {
             id: try token(subject).id(issuer: access.member),
             formerIDs: try former.sorted().map { try token($0).id(issuer: access.member) },
             firstAuthor: first.0.sidecar.author, patient: patient,
-            isDeceased: try patient.map { try isDeceased($0.record) } ?? false)
+            isDeceased: try patient.map { try access.isDeceased($0.record) } ?? false,
+            hasOwnDeath: try patient.map { try access.recordsDeath($0.record) } ?? false)
     }
 
     private func open(_ row: VersionRow) async throws -> (StoredVersion, Digest) {
@@ -133,7 +137,8 @@ final class Issuer: Sendable {
     /// What the ledger should enforce. Any staff can write a MedicationRequest, but only a
     /// practitioner's signature makes it a prescription.
     func terms(of source: Source) throws -> WirePrescriptionTerms {
-        let terms = try source.order.terms()
+        var terms = try source.order.terms()
+        if source.isDeceased { terms.held = true }
         guard try isPractitioner(source.stored.sidecar.author) else {
             throw MedicationOrder.unfit(
                 "was last written by somebody who is not a practitioner",

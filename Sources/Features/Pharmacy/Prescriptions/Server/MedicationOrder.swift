@@ -23,7 +23,7 @@ struct MedicationOrder: Sendable {
 
     /// Whether its status withdraws it for good.
     var isEnded: Bool {
-        ["cancelled", "stopped", "entered-in-error", "completed"].contains(status)
+        ["cancelled", "stopped", RecordStatus.enteredInError, "completed"].contains(status)
     }
 
     /// The Quantity of one supply.
@@ -59,13 +59,13 @@ struct MedicationOrder: Sendable {
     ///
     /// - Throws: `NodeError` that says why it cannot be dispensed.
     func terms() throws -> WirePrescriptionTerms {
-        guard ["active", "on-hold"].contains(status) else {
+        guard RecordStatus.openOrder.contains(status) else {
             throw NodeError(
                 .conflict, "this MedicationRequest has the status \(status)",
                 hint: "only an active one can be dispensed")
         }
         guard json["intent"]?.string?.hasSuffix("order") == true,
-            json["doNotPerform"]?.bool != true
+            !json.isNegated
         else {
             throw Self.unfit(
                 "is not an order to dispense", "set intent to order, without doNotPerform")
@@ -89,7 +89,7 @@ struct MedicationOrder: Sendable {
         var terms = WirePrescriptionTerms()
         terms.quantity = amount.thousandths
         terms.repeats = repeats
-        terms.held = status == "on-hold"
+        terms.held = status != "active"
         terms.fromMs = UInt64(clamping: validity?.startMs ?? 0)
         terms.untilMs = validity?.endMs.map { UInt64(max(1, $0)) } ?? 0
         guard terms.untilMs == 0 || terms.fromMs <= terms.untilMs else {

@@ -54,7 +54,7 @@ extension Pharmacy {
         let body = try await resource(id, made, memo, redeemed, supply, token.record, pharmacist)
         let write = try await records.planUpdate(
             type: DispenseRecord.type, id: DispenseRecord.id(of: id), body: body.bytes,
-            WriteRequest(caller: pharmacist))
+            WriteRequest(caller: pharmacist, reader: nil))
         try binding?.requireTime(nowMs: ledger.nowMs)
         return try await records.commit(
             [write], by: pharmacist, with: Wire.encode(command), to: .prescriptions)
@@ -118,14 +118,15 @@ extension Pharmacy {
                 .bytes
         } else if let row, !row.deleted, fill.undoneMs != 0 {
             let current = try await records.open(row).parsed()
-            if current["status"]?.string != "entered-in-error" {
-                let patch = try JSONObject(["status": "entered-in-error"]).parsed()
+            if !current.isEnteredInError {
+                let patch = try JSONObject(["status": RecordStatus.enteredInError]).parsed()
                 body = JSONMergePatch.apply(patch, to: current)
             }
         }
         if let body {
             row = try await records.update(
-                type: DispenseRecord.type, id: fhirID, body: body, WriteRequest(caller: pharmacist)
+                type: DispenseRecord.type, id: fhirID, body: body,
+                WriteRequest(caller: pharmacist, reader: nil)
             ).row
             // The worker may have looked for this record before it was there.
             if let cause = try ledger.state.erasure(of: token.record) {
@@ -168,7 +169,7 @@ extension Pharmacy {
             "meta": AlertOverride.meta(redeemed.answer.sensitivity + supply.sensitivity),
             "extension": labels.map(\.json),
             "identifier": DispenseRecord.identifiers(prescription: view.id, lots: lots),
-            "status": fill.undoneMs == 0 ? "completed" : "entered-in-error",
+            "status": fill.undoneMs == 0 ? "completed" : RecordStatus.enteredInError,
             "medicationCodeableConcept": supply.concept(for: view),
             "subject": try reference("Patient", Identifier(hex: redeemed.answer.patient)),
             "performer": performers.map { JSONObject(["actor": $0]) },

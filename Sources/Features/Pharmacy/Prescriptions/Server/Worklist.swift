@@ -25,7 +25,7 @@ extension PrescriptionHandler {
     func worklist(limit: Int = listMax) async throws -> PrescriptionAPI.Worklist {
         let query = IndexQuery(
             type: "MedicationRequest",
-            clauses: [.token(parameter: "status", anyOf: [.anySystem(code: "active")])],
+            clauses: [.status(MedicationOrder.activeStatuses)],
             sort: .lastUpdatedDescending, limit: Self.candidatesMax)
         let candidates = try records.index.rows(query, in: reader.scope)
         var lines = [PrescriptionAPI.Waiting]()

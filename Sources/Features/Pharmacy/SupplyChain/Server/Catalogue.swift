@@ -188,7 +188,8 @@ package final class Catalogue: Sendable {
         let id = "gs1-\(entry.id)"
         let resource = JSONObject.resource(Entry.resourceType, id: id, entry.elements)
         _ = try await records.update(
-            type: Entry.resourceType, id: id, body: resource.bytes, WriteRequest(caller: caller))
+            type: Entry.resourceType, id: id, body: resource.bytes,
+            WriteRequest(caller: caller, reader: nil))
     }
 
     /// Any member gets products. Lots go to their holders and the members of their channels, and

@@ -127,7 +127,8 @@ package final class Consents: Sendable {
         return Prepared(command: command, reference: scope.patient.reference)
     }
 
-    /// A patient's consents and objections that are in force or will be, the oldest first. A
+    /// A patient's consents and objections that are in force or will be, also those made on a
+    /// Patient that was merged with this one. A
     /// guardian gets those about data for which they decide. A privacy officer gets all: otherwise
     /// one whom the patient has excluded could neither see that objection nor record its
     /// withdrawal.
@@ -141,7 +142,8 @@ package final class Consents: Sendable {
     ) async throws -> [Known] {
         let isOfficer = reader?.caller.roles.contains(.privacyOfficer) == true
         let (speaker, patient) = try await speaker(person, for: subject, isOfficer: isOfficer)
-        return try (known.withLock { $0.own[patient.record] } ?? []).compactMap { id in
+        let patients = try [patient] + records.index.merged(with: patient).map(\.row)
+        return try patients.flatMap { given(about: $0.record) }.compactMap { id in
             guard let basis = try records.state.basis(id), !basis.isOver(atMs: clock()),
                 Capacity.patient.kinds.map(\.rawValue).contains(basis.opened.kind),
                 let terms = try keystore.shareTerms(basis.opened.terms),

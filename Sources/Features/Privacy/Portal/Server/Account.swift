@@ -50,12 +50,27 @@ package struct Accounts {
         let others = try own.keys.sorted().flatMap {
             try records.index.records(ofSubject: $0, type: "Patient")
         }.filter { row in !row.deleted && !selves.contains { $0.record == row.record } }
-        return try (selves.map { ($0, false) } + others.map { ($0, true) }).compactMap {
+        // A duplicate's records are part of the account of the Patient that replaced it.
+        let all = selves.map { ($0, false) } + others.map { ($0, true) }
+        return try all.filter { row, _ in try survivor(of: row).record == row.record }.compactMap {
             row, isWard in
             try records.index.subject(of: row.record).map {
                 Account(row: row, subject: $0, person: caller.person, isWard: isWard)
             }
         }
+    }
+
+    /// The Patient that is in use for this one.
+    fileprivate func survivor(of row: VersionRow) throws -> VersionRow {
+        guard try !records.index.survivors(of: row).isEmpty else { return row }
+        return try records.index.merged(with: row).first {
+            try records.index.survivors(of: $0.row).isEmpty
+        }?.row ?? row
+    }
+
+    /// The account's subject, and those that were merged with it.
+    private func subjects(of account: Account) throws -> [Identifier] {
+        try [account.subject] + records.index.merged(with: account.subject)
     }
 
     /// The one that the navigation bar leads to. Whoever has several chooses on the home page.
@@ -72,9 +87,11 @@ package struct Accounts {
             guard let terms = shares.share(id).flatMap({ Digest($0.terms) }) else { return nil }
             return try keystore.terms(terms)?.terms.madeMs
         }
+        let subjects = try subjects(of: account)
         let all = try named.keys.compactMap { id -> Connection? in
             guard let share = shares.share(id), !share.isOver(atMs: node.access.clock()),
-                try keystore.shareTerms(share.terms)?.connects(account.subject) == true,
+                let terms = try keystore.shareTerms(share.terms),
+                subjects.contains(where: terms.connects),
                 let member = Identifier(share.custodian), let person = Identifier(share.opener)
             else { return nil }
             return Connection(
@@ -143,8 +160,9 @@ extension Account {
     /// The account that a request's path names; anybody else's is not found.
     package init(_ context: RouteContext) throws {
         let id = try context.call.resourceID(0)
-        let row = try context.reader.lookup.named(id, type: "Patient")
-        let all = try Accounts(node: context.node).all(of: context.caller)
+        let accounts = Accounts(node: context.node)
+        let row = try accounts.survivor(of: context.reader.lookup.named(id, type: "Patient"))
+        let all = try accounts.all(of: context.caller)
         guard let account = all.first(where: { $0.row.record == row.record }) else {
             throw try context.records.state.missing("Patient", id)
         }

@@ -94,8 +94,10 @@ private struct Custodian {
     func grant(_ connection: String) throws -> Grant {
         guard let id = Digest(hex: connection),
             let (terms, reader) = try access.connection(id, to: home),
-            let account = try accounts.all(of: reader.request.caller)
-                .first(where: { $0.row.record == Identifier(terms.patient) })
+            let account = try accounts.all(of: reader.request.caller).first(where: { account in
+                try ([account.row] + node.records.index.merged(with: account.row).map(\.row))
+                    .contains { $0.record == Identifier(terms.patient) }
+            })
         else {
             throw NodeError(
                 .forbidden, "this account is not connected to the other member",

@@ -13,7 +13,7 @@ extension RecordsRequests {
 
     /// Whose approval a request to a member needs. In an `opt-in` network only patients grant.
     func policy(of custodian: Identifier) throws -> SignaturePolicy? {
-        try access.house().model == .optIn ? nil : releases?.policy(of: custodian)
+        try access.environment().model == .optIn ? nil : releases?.policy(of: custodian)
     }
 
     /// The request on the ledger; `nil` until the requester has signed it.

@@ -129,7 +129,7 @@ extension ReleaseService {
         // What keeps the newest version here keeps all of them.
         let isHidden = try !reader.judge(file.found, .export).decision.isPermitted
         let asked = try await isHidden ? file.found : asAsked(file)
-        let isPermitted = try reader.note(.export, asked, .export)
+        let isPermitted = try reader.authorize(.export, asked, .export)
         try await trail.settle(reader.request)
         guard isPermitted else {
             throw NodeError(

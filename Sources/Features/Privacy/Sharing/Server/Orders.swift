@@ -27,7 +27,7 @@ final class Orders: Sendable {
     private static let resultsMs = Duration.days(180).ms
     /// The statuses of orders that must not be performed.
     private static let void: Set<String> = [
-        "cancelled", "draft", "entered-in-error", "revoked", "stopped",
+        "cancelled", "draft", RecordStatus.enteredInError, "revoked", "stopped",
     ]
     /// The elements by which an order or a prescription attaches other records.
     private static let attaching = ["reasonReference", "supportingInfo", "supportingInformation"]
@@ -141,7 +141,7 @@ final class Orders: Sendable {
                 && wanted.contains { $0.isAbout(known) }
             if isVoid || !isMeant { try await eraser.end(id, because: "order-revoked") }
         }
-        guard let order, status == "active", order["doNotPerform"]?.bool != true,
+        guard let order, status == "active", !order.isNegated,
             // The other intents are proposals and plans.
             order["intent"]?.string?.hasSuffix("order") ?? false, found.data.subject != nil
         else { return }

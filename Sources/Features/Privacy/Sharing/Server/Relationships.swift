@@ -49,7 +49,7 @@ final class Relationships: Sendable {
     /// Opens and ends what is to be since the last time. What fails keeps nothing else back, and is
     /// tried again.
     func carry() async throws {
-        guard try access.house().model == .relationship,
+        guard try access.environment().model == .relationship,
             try ContractVersions.isActive(
                 Contracts.Name.basis.rawValue, Contracts.version, ledger.overlay),
             // Earlier programs did not note who has left, or declined, nor whose a role is.

@@ -186,7 +186,7 @@ package final class ShareExchange: Sendable {
     private func followsBlocksOnly(_ job: Job) -> Bool {
         switch job {
         case .orders, .labels: true
-        case .relationships: (try? access.house().model).map { $0 != .relationship } ?? false
+        case .relationships: (try? access.environment().model).map { $0 != .relationship } ?? false
         case .settling, .disclosures, .member: !table.hasPartners
         }
     }

@@ -53,6 +53,8 @@ package final class ShareSender: Sendable {
     private let quiet = Mutex<[Digest: Quiet]>([:])
     /// The suspended shares for which the caches hold.
     private let suspended = Mutex<Set<Digest>>([])
+    /// The `RecordIndex.mergeCount` for which they hold, since a merge brings objections.
+    private let mergeCount = Atomic(0)
     /// Shares to which nobody objects, as of the last objection.
     private let unopposed = Mutex<Set<Digest>>([])
     /// The error of each share for which the last request failed.
@@ -121,6 +123,8 @@ package final class ShareSender: Sendable {
             ? .x25519([UInt8](progress.sealingKey)) : nil
         let now = access.suspendedShares
         if suspended.withLock({ exchange(&$0, with: now) }) != now { lookAgain() }
+        let merges = records.index.mergeCount
+        if mergeCount.exchange(merges, ordering: .relaxed) != merges { lookAgain() }
         if let batch = try await objection(among: progress.shares, of: peer.member) { return batch }
         // While a break-glass request here awaits that member's records, let it send first.
         let isAwaited = emergencies.awaitedMembers.contains(peer.member)

@@ -36,13 +36,21 @@ struct CodeCriterion {
             }
     }
 
+    /// Whether a value is an ICD-10 code with `*`. Its subtypes begin with it, so no member needs
+    /// the terminology.
+    static func isCategory(_ value: some StringProtocol) -> Bool {
+        String(value).wholeMatch(of: /[A-Z][0-9][0-9A-Z](\.[0-9A-Z]{1,4})?\*/) != nil
+    }
+
     /// Refuses a `CODE*` that was not resolved: it would match nobody.
     static func requireSpeltOut(_ criterion: Criterion) throws {
         let values = criterion.parameters.filter { $0.name.hasPrefix("code") }
             .flatMap { $0.value.split(separator: ",") }
-        guard !values.contains(where: { $0.hasSuffix("*") && !$0.contains("|") }) else {
+        guard !values.contains(where: { $0.hasSuffix("*") && !$0.contains("|") && !isCategory($0) })
+        else {
             throw NodeError(
-                .badRequest, "* works only in a cohort count's diagnosis and drug codes",
+                .badRequest,
+                "* works only with ICD-10 codes and in a cohort count's codes",
                 hint: "list the codes, separated by commas")
         }
     }
@@ -62,8 +70,10 @@ struct CodeCriterion {
                     hint: "use \(offer); or give a local code as system|code")
             }
             for item in Set(values) where item.hasSuffix("*") && !item.contains("|") {
-                let codes = try terms.codes(
+                var codes = try terms.codes(
                     for: String(item), field.kind, atMost: SearchCriterion.termsMax)
+                // The listed codes are for members that do not know the prefix yet.
+                if isCategory(item) { codes.append(String(item)) }
                 text.replace(/([=,] *)([\w.]+)(?:\*|%2[Aa])/) {
                     $0.2 == item.dropLast() ? $0.1 + codes.joined(separator: ",") : $0.0
                 }

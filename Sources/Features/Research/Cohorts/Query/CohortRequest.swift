@@ -53,6 +53,7 @@ extension CohortRequest {
                 .badRequest, "the range must be at least \(Measure.widthMin) wide",
                 hint: "convert the values to a smaller unit with --unit")
         }
-        return Measure(code: code, min: min, max: max, unit: unit ?? known?.unit)
+        return Measure(
+            code: code, min: min, max: max, unit: try unit ?? Measure.usualUnit(of: code))
     }
 }

@@ -102,7 +102,8 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
         }.dropping { $1.implies($0) }.sorted()
     }
 
-    /// What the index is asked, and the resource types that this looks at.
+    /// What the index is asked, and the resource types that this looks at. Only records that count
+    /// match, unless it asks for a status by name.
     package func compiled() throws -> (clauses: [IndexClause], types: Set<String>) {
         guard parameters.flatMap({ $0.value.split(separator: ",") }).count <= Self.valuesMax else {
             throw NodeError(.badRequest, "a criterion can have at most \(Self.valuesMax) values")
@@ -122,7 +123,17 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
                 hint: "give the other resource type a criterion of its own")
         }
         try Self.requireImpersonal(clauses, of: type)
-        return (clauses, chains.isEmpty ? [type] : [type, "Medication"])
+        let counted = IndexClause.counted(type) { name, code in
+            parameters.contains { parameter in
+                parameter.name == name
+                    && parameter.value.split(separator: ",").contains {
+                        $0.split(separator: "|").last == code[...]
+                    }
+            }
+        }
+        return (
+            clauses.map(\.withSubtypes) + counted, chains.isEmpty ? [type] : [type, "Medication"]
+        )
     }
 
     /// With R4's parameters alone, so that a criterion means the same at every member.
@@ -153,6 +164,22 @@ extension Array where Element: Hashable {
 }
 
 extension IndexClause {
+    /// With each code such as `E11*` as a prefix.
+    fileprivate var withSubtypes: IndexClause {
+        switch self {
+        case .token(let parameter, let matches, let negated):
+            let wide = matches.map { match -> TokenMatch in
+                guard case .anySystem(let code) = match, CodeCriterion.isCategory(code) else {
+                    return match
+                }
+                return .prefix(String(code.dropLast()))
+            }
+            return .token(parameter: parameter, anyOf: wide, negated: negated)
+        case .any(let clauses): return .any(clauses.map(\.withSubtypes))
+        default: return self
+        }
+    }
+
     fileprivate var leadsToMedicationOnly: Bool {
         switch self {
         case .chain(let link, let inner): link.type == "Medication" && !inner.followsReferences

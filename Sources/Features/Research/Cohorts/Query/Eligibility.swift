@@ -24,12 +24,11 @@ package struct Eligibility: Sendable {
                     type: criterion.type, clauses: try criterion.compiled().clauses, limit: .max)
                 return subjects.intersection(
                     try reader.records.index.rows(query, in: scope).lazy.map(\.data)
-                        .filter(participants.admits).compactMap(\.subject))
+                        .compactMap(participants.subject(of:)))
             }
         }
-        let exclusions = cohort.exclude + [try Criterion.all(of: "Patient?deceased=true")]
-        return try exclusions.reduce(try meeting(cohort.include)) {
+        return try cohort.exclude.reduce(try meeting(cohort.include)) {
             $0.subtracting(try meeting($1))
-        }
+        }.filter { try !reader.access.isDeceased(subject: $0) }
     }
 }

@@ -16,7 +16,8 @@ package struct Measure: Hashable, Codable, Sendable {
     /// Of the Observation or one of its components: `code` or `system|code`.
     package let code: String
     package let min, max: Double
-    /// A UCUM code to which values are converted; `nil` takes them as written.
+    /// A UCUM code to which values are converted; `nil`, from an older member, takes them as
+    /// written.
     package let unit: String?
 
     package init(code: String, min: Double, max: Double, unit: String?) {
@@ -40,9 +41,35 @@ package struct Measure: Hashable, Codable, Sendable {
         ("Total cholesterol", Measure(code: "2093-3", min: 50, max: 400, unit: "mg/dL")),
     ]
 
+    private static let loincPrefix = "http://loinc.org|"
+
+    /// The code without LOINC's system.
+    var loinc: String { String(code.trimmingPrefix(Self.loincPrefix)) }
+
+    /// The code, and those of the same measurement in another kind of unit.
+    var codes: [String] {
+        Units.equivalents(of: loinc).map { code == loinc ? $0 : Self.loincPrefix + $0 }
+    }
+
+    /// The unit for a code that was given without one.
+    ///
+    /// - Throws: `NodeError` if none is usual, since values in different units would be mixed.
+    package static func usualUnit(of code: String) throws -> String {
+        let loinc = String(code.trimmingPrefix(loincPrefix))
+        let known = known.first { $0.measure.code == loinc }?.measure.unit
+        guard let unit = known ?? Units.conventional(for: loinc) else {
+            throw NodeError(
+                .badRequest, "the measure \(code.prefix(40)) needs a unit",
+                hint: "name the UCUM unit of its range, or 1 for a number without a unit")
+        }
+        return unit
+    }
+
     /// The Observations that may have a value.
     package var criterion: Criterion {
-        Criterion(type: "Observation", parameters: [.init(name: "combo-code", value: code)])
+        Criterion(
+            type: "Observation",
+            parameters: [.init(name: "combo-code", value: codes.joined(separator: ","))])
     }
 
     /// Refuses a malformed code, range or unit.

@@ -59,7 +59,7 @@ struct CohortEvaluator {
         }
         var items: [Item] = []
         try index.scan(IndexQuery(type: type, clauses: clauses), chains: chains) { data in
-            if let subject = data.subject, participants.admits(data) {
+            if let subject = participants.subject(of: data) {
                 items.append(item(subject, data))
             }
         }
@@ -102,10 +102,7 @@ struct CohortEvaluator {
         }
         let found = try patients(
             with: "Condition",
-            [
-                .token(parameter: "code", anyOf: codes),
-                .none(of: "refuted", "entered-in-error", in: "verification-status"),
-            ])
+            [.token(parameter: "code", anyOf: codes)] + IndexClause.counted("Condition"))
         determinants[determinant] = found
         return found
     }
@@ -152,7 +149,7 @@ struct CohortEvaluator {
         let wanted = try patients(in: cohort)
         let clauses =
             try measure.criterion.compiled().clauses
-            + [.none(of: "cancelled", "entered-in-error", in: "status")]
+
         let observations = try scan("Observation", clauses) {
             (patient: $0, ms: $1.dataMs, record: $1.record)
         }.filter { wanted.contains($0.patient) }
@@ -164,11 +161,5 @@ struct CohortEvaluator {
         }
         values[[measure, cohort]] = found
         return found
-    }
-}
-
-extension IndexClause {
-    fileprivate static func none(of codes: String..., in parameter: String) -> IndexClause {
-        .token(parameter: parameter, anyOf: codes.map { .anySystem(code: $0) }, negated: true)
     }
 }

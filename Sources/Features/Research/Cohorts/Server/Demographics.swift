@@ -15,7 +15,7 @@ package struct Demographics {
         let race = named.count > 1 ? "multiple" : named.first ?? (races.isEmpty ? nil : "other")
         let fields = [
             patient["gender"]?.string, patient["birthDate"]?.string,
-            patient["deceasedDateTime"]?.string.map { String($0.prefix(10)) }, race,
+            Death(of: patient)?.day, race,
             codes(of: "ethnicity", patient).compactMap { Breakdown.ethnicities[$0] }.first,
             region(of: patient),
         ]

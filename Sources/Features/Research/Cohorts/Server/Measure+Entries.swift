@@ -4,26 +4,28 @@ extension Measure {
     /// Its value among an Observation's search entries; `nil` if there is none in a unit that
     /// converts. The composite parameters pair each code with its quantity.
     package func value(in entries: [SearchEntry]) -> Double? {
-        let parts = code.split(separator: "|", maxSplits: 1).map(String.init)
-        let match: TokenMatch =
-            parts.count == 2
-            ? .exact(system: parts[0], code: parts[1]) : .anySystem(code: parts.first ?? "")
+        let matches = codes.map { code -> TokenMatch in
+            let parts = code.split(separator: "|", maxSplits: 1).map(String.init)
+            return parts.count == 2
+                ? .exact(system: parts[0], code: parts[1]) : .anySystem(code: parts.first ?? "")
+        }
         for entry in entries where entry.parameter.hasSuffix("code-value-quantity") {
             guard case .group(let pair) = entry.value,
-                IndexClause.token(parameter: "0", anyOf: [match]).holds(for: pair),
+                IndexClause.token(parameter: "0", anyOf: matches).holds(for: pair),
                 case .date(let low, let high, _) = pair.value(of: "1"),
                 // A value with a comparator is a range with one open end.
                 let value = [low, high].map(Double.init(ordinal:)).first(where: \.isFinite)
             else { continue }
             guard let unit else { return value }
-            guard case .group(let quantity) = pair.value(of: "1:unit"),
-                case .token(_, let written) = quantity.value(of: "c") ?? quantity.value(of: "t")
-            else { continue }
-            if written == unit { return value }
-            let converted = ExactDecimal("\(value)").flatMap {
-                UCUM.convert($0, from: written, to: unit)
+            var written = "1"
+            if case .group(let quantity) = pair.value(of: "1:unit"),
+                case .token(_, let named) = quantity.value(of: "c") ?? quantity.value(of: "t")
+            {
+                written = named
             }
-            if let number = converted.flatMap({ Double($0.description) }) { return number }
+            if let number = Units.convert(value, from: written, to: unit, of: loinc) {
+                return number
+            }
         }
         return nil
     }

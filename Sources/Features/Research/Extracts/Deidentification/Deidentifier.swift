@@ -23,6 +23,8 @@ struct Deidentifier {
     private let key: PseudonymKey
     /// `Type/id` of the patient's records that the study may use.
     private let records: Set<String>
+    /// By the reference of a merged duplicate, the id of the Patient that stands for it.
+    var survivors: [String: String] = [:]
 
     init(patient: JSONView, records: Set<String>, key: PseudonymKey, nowMs: Int64) {
         let shiftDays = key.shiftDays(patient: patient["id"]?.string ?? "")
@@ -103,6 +105,7 @@ struct Deidentifier {
     private func reference(_ json: JSONView) -> JSONObject? {
         switch ReferenceTarget(json["reference"]?.string ?? "") {
         case .relative(let type, let id, _), .absolute(_, let type?, let id?):
+            let id = survivors["\(type)/\(id)"] ?? id
             guard records.contains("\(type)/\(id)") else { return nil }
             return .reference("\(type)/\(key.pseudonym(type: type, id: id))")
         default: return nil

@@ -17,23 +17,28 @@ struct ChartReader {
 
     /// `nil` for a patient who does not take part any more.
     func chart(of subject: Identifier, types: [String]) async throws -> Chart? {
-        let rows = try records.index.found(ofSubject: subject).filter {
-            !$0.row.deleted && participants.admits($0.data)
+        let duplicates = try records.index.merged(with: subject)
+        let rows = try ([subject] + duplicates).flatMap(records.index.found(ofSubject:)).filter {
+            !$0.row.deleted && participants.subject(of: $0.data) == subject
                 && Deidentifier.types.contains($0.row.type)
         }.map(\.row)
         guard let row = rows.first(where: { $0.type == "Patient" }),
             let patient = try await open(row), patient["modifierExtension"] == nil
         else { return nil }
         let wanted = rows.filter { types.contains($0.type) }
+        var deidentifier = Deidentifier(
+            patient: patient, records: Set(rows.map(\.reference)), key: key, nowMs: nowMs)
+        for duplicate in try records.index.merged(with: row) {
+            deidentifier.survivors[duplicate.row.reference] = row.fhirID
+        }
         return Chart(
-            deidentifier: Deidentifier(
-                patient: patient, records: Set(rows.map(\.reference)), key: key, nowMs: nowMs),
+            deidentifier: deidentifier,
             rows: wanted.map { (key.pseudonym(type: $0.type, id: $0.fhirID), $0) }
                 .sorted { $0.pseudonym < $1.pseudonym })
     }
 
     func resource(_ row: VersionRow, _ deidentifier: Deidentifier) async throws -> JSONObject? {
-        guard let json = try await open(row) else { return nil }
+        guard let json = try await open(row), json.counts else { return nil }
         return deidentifier.resource(json, medication: try await medication(of: json))
     }
 

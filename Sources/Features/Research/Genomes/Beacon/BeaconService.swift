@@ -155,7 +155,13 @@ extension BeaconService: SummandSource {
                 anyOf: [.exact(system: GenomeRecord.system, code: GenomeRecord.category)]),
         ]
         let query = IndexQuery(type: "DocumentReference", clauses: clauses, limit: .max)
-        return try records.index.rows(query, in: .whole).filter { participants.admits($0.data) }
+        return try records.index.rows(query, in: .whole).compactMap { found in
+            participants.subject(of: found.data).map { subject in
+                var data = found.data
+                data.subject = subject
+                return FoundRecord(row: found.row, data: data)
+            }
+        }
     }
 
     private func carriers(_ query: VariantQuery, among genomes: [FoundRecord]) async throws -> Int {

@@ -19,9 +19,6 @@ struct Variable: Hashable, Codable, Sendable {
     private static let agesAllowed = 0.0...150
     /// Where a drug's code is looked for.
     private static let drugTypes = ["MedicationRequest", "MedicationStatement"]
-    /// Records with these statuses do not say that the patient had the drug.
-    private static let untaken = "cancelled,draft,entered-in-error,intended,not-taken"
-
     var name: String
     let source: Source
 
@@ -102,7 +99,7 @@ extension Variable {
         let read =
             isDrug && !body.contains("?")
             ? try Self.indicator(
-                Self.drugTypes.map { "\($0)?code=\(body)&status:not=\(Self.untaken)" }, name: body)
+                Self.drugTypes.map { "\($0)?code=\(body)" }, name: body)
             : try Self.read(body)
         let given = isNamed ? String(head).trimmedBlanks : ""
         self.init(name: Self.shortened(given.isEmpty ? read.name : given), source: read.source)
@@ -148,7 +145,7 @@ extension Variable {
         if isAge { return Variable(name: "Age", source: .age(min: min, max: max)) }
         let measure = Measure(
             code: String(code), min: min, max: max,
-            unit: unit.map(String.init) ?? known?.measure.unit)
+            unit: try unit.map(String.init) ?? Measure.usualUnit(of: String(code)))
         return Variable(name: known?.title ?? String(code), source: .observation(measure: measure))
     }
 }

@@ -178,7 +178,7 @@ extension FitService: BlockingSummandSource {
         try specification.check(in: study)
         let layout = question.layout
         let reader = VariableReader(
-            index: records.index, day: specification.day ?? "", admits: participants.admits)
+            index: records.index, day: specification.day ?? "", subject: participants.subject(of:))
         let rows = try reader.rows(of: specification, among: participants.subjects)
         let sums = layout.sums(of: rows, at: question.coefficients)
         guard addsNoise.withLock({ $0 }) else { return Summand(values: sums) }

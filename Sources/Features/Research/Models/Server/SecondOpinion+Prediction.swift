@@ -72,13 +72,13 @@ extension SecondOpinion {
     ) throws -> (values: [Double], records: Set<Identifier>) {
         let index = reader.records.index
         let subject = try index.subject(of: patient.record) ?? patient.record
-        let variables = VariableReader(
-            index: index, day: day, clauses: [.subject(anyOf: [subject])]
-        ) { data in
-            guard data.share == nil, let found = try index.found(record: data.record) else {
-                return false
-            }
-            return try reader.judge(found, .read).decision.isPermitted
+        let subjects = try reader.combined(patient.record).subjects
+        let variables = VariableReader(index: index, day: day, clauses: [.subject(anyOf: subjects)])
+        { data in
+            guard data.share == nil, let found = try index.found(record: data.record),
+                data.type != "Patient" || data.record == patient.record
+            else { return nil }
+            return try reader.judge(found, .read).decision.isPermitted ? subject : nil
         }
         guard
             let evidence = try variables.members(of: specification.cohort, among: [subject])[

@@ -11,8 +11,8 @@ struct VariableReader {
     let day: String
     /// Narrows every query.
     var clauses: [IndexClause] = []
-    /// Whether a record may be used.
-    let admits: (AccessedData) throws -> Bool
+    /// The patient for whom a record may be used, if any.
+    let subject: (AccessedData) throws -> Identifier?
 
     /// The patients for whom something is recorded. An indicator is 0 for all others.
     func values(of variable: Variable, among patients: Set<Identifier>) throws -> Values {
@@ -33,10 +33,7 @@ struct VariableReader {
                 values[subject] = people[subject]?.age(day: day).map { (Double($0), data.record) }
             }
         case .observation(let measure):
-            let void = ["cancelled", "entered-in-error"].map { TokenMatch.anySystem(code: $0) }
-            let clauses =
-                try measure.criterion.compiled().clauses
-                + [.token(parameter: "status", anyOf: void, negated: true)]
+            let clauses = try measure.criterion.compiled().clauses
             let newest = try scan("Observation", clauses, patients).sorted {
                 ($0.data.dataMs, $0.data.record) > ($1.data.dataMs, $1.data.record)
             }
@@ -94,13 +91,13 @@ struct VariableReader {
     private func scan(_ type: String, _ more: [IndexClause], _ patients: Set<Identifier>) throws
         -> [(subject: Identifier, data: AccessedData)]
     {
-        var found: [(subject: Identifier, data: AccessedData)] = []
+        var found: [AccessedData] = []
         let chains = IndexScope { $0.type == "Medication" && $0.subject == nil }
-        try index.scan(IndexQuery(type: type, clauses: clauses + more), chains: chains) { data in
-            if let subject = data.subject, patients.contains(subject) {
-                found.append((subject, data))
-            }
+        try index.scan(IndexQuery(type: type, clauses: clauses + more), chains: chains) {
+            found.append($0)
         }
-        return try found.filter { try admits($0.data) }
+        return try found.compactMap { data in
+            try subject(data).flatMap { patients.contains($0) ? ($0, data) : nil }
+        }
     }
 }

@@ -26,10 +26,8 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
     /// Patients whose region is remembered.
     private static let rememberedMax = 200_000
     private static let sources = [
-        (type: "Condition", codes: "code", status: "verification-status"),
-        (type: "Encounter", codes: "reason-code", status: "status"),
+        (type: "Condition", codes: "code"), (type: "Encounter", codes: "reason-code"),
     ]
-    private static let void = ["entered-in-error", "refuted", "cancelled", "planned"]
 
     init(_ context: NodeContext, _ duties: ReportingDuties) {
         access = context.access
@@ -82,11 +80,9 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
         var sightings = Set<Sighting>()
         var counted = Counted()
         for source in Self.sources {
-            let stands = IndexClause.token(
-                parameter: source.status, anyOf: Self.void.map { .anySystem(code: $0) },
-                negated: true)
             for found in try CaseRecords(access.records).ownRecords(
-                source.type, .all([all.clause(source.codes), stands]), writtenSinceMs: fromMs)
+                source.type, .all([all.clause(source.codes)] + IndexClause.counted(source.type)),
+                writtenSinceMs: fromMs)
             {
                 guard let subject = found.data.subject, period.contains(found.data.dataMs) else {
                     continue

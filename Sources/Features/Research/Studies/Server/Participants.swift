@@ -14,23 +14,35 @@ package struct Participants: Sendable {
     let withheld: Set<Identifier>
 
     /// Whether the study may use a record.
-    package func admits(_ data: AccessedData) -> Bool {
-        guard let subject = data.subject, data.share == nil else { return false }
-        return selection.subjects.contains(subject) && study.covers(type: data.type)
-            && (data.sensitivity.isEmpty || data.sensitivity.isPermitted(by: study.classes))
-            && (withheld.isEmpty || !withheld.contains(data.record))
+    package func admits(_ data: AccessedData) -> Bool { subject(of: data) != nil }
+
+    /// The participant whom a record is about; `nil` if the study may not use it. A merged
+    /// duplicate's records are the survivor's, apart from its Patient.
+    package func subject(of data: AccessedData) -> Identifier? {
+        guard let filed = data.subject, data.share == nil, study.covers(type: data.type),
+            data.sensitivity.isEmpty || data.sensitivity.isPermitted(by: study.classes),
+            withheld.isEmpty || !withheld.contains(data.record)
+        else { return nil }
+        if selection.subjects.contains(filed) { return filed }
+        return data.type == "Patient" ? nil : selection.survivors[filed]
     }
 
     /// The patients, and how the log of uses names them.
     struct Selection: Sendable {
         let subjects: Set<Identifier>
+        /// By the subject of a merged duplicate.
+        let survivors: [Identifier: Identifier]
         /// Sorted.
         let marks: [UInt64]
         let version: Digest
 
-        /// - Parameter tokens: each patient's token for the study.
-        init(_ tokens: [(subject: Identifier, token: Identifier)]) {
-            subjects = Set(tokens.lazy.map(\.subject))
+        /// - Parameter tokens: each Patient's token for the study, a duplicate's too.
+        init(
+            _ tokens: [(subject: Identifier, token: Identifier)],
+            survivors: [Identifier: Identifier] = [:]
+        ) {
+            subjects = Set(tokens.lazy.map(\.subject)).subtracting(survivors.keys)
+            self.survivors = survivors
             marks = tokens.map { ResearchToken.mark($0.token) }.sorted()
             version = .sha256(marks.withUnsafeBytes { [UInt8]($0) })
         }

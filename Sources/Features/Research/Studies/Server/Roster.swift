@@ -23,6 +23,8 @@ final class Roster: Sendable {
         let isReplaced: Bool
         /// Records of the Patients that it links to.
         let links: [Identifier]
+        /// The record of the Patient that replaced it.
+        let survivor: Identifier?
     }
 
     private struct Selected {
@@ -109,6 +111,8 @@ final class Roster: Sendable {
         var chosen: [(subject: Identifier, token: Identifier)] = []
         chosen.reserveCapacity(contents.patients.count)
         var refusers = objectors
+        var consenters = Set<Identifier>()
+        var survivors: [Identifier: Identifier] = [:]
         var links: [(Identifier, Identifier)] = []
         for (record, patient) in contents.patients {
             let token = try ResearchToken.choice(patient.subject, study.id)
@@ -120,14 +124,16 @@ final class Roster: Sendable {
                 }
             }
             if answer == false { refusers.insert(patient.subject) }
-            if answer ?? isOptOut, !patient.isReplaced, !contents.withheld.contains(record),
-                patient.sensitivity.isPermitted(by: study.classes)
-            {
-                chosen.append((patient.subject, token))
-            }
+            guard !contents.withheld.contains(record),
+                patient.sensitivity.isPermitted(by: study.classes),
+                let survivor = survivor(of: patient, contents)
+            else { continue }
+            if patient.isReplaced { survivors[patient.subject] = survivor }
+            if answer ?? isOptOut { consenters.insert(survivor) }
+            chosen.append((patient.subject, token))
         }
-        // As in the access decision, a refusal follows links between Patients and a permit does
-        // not.
+        // As in the access decision, a refusal follows all links between Patients, and a permit
+        // only merges.
         var before: Int
         repeat {
             before = refusers.count
@@ -135,7 +141,17 @@ final class Roster: Sendable {
                 refusers.formUnion([one, other])
             }
         } while refusers.count > before
-        return Participants.Selection(chosen.filter { !refusers.contains($0.subject) })
+        consenters.formIntersection(chosen.lazy.map(\.subject))
+        consenters.subtract(refusers)
+        return Participants.Selection(
+            chosen.filter { consenters.contains(survivors[$0.subject] ?? $0.subject) },
+            survivors: survivors.filter { consenters.contains($0.value) })
+    }
+
+    /// The subject of the Patient that is in use for this one; `nil` if there is none.
+    private func survivor(of patient: Patient, _ contents: Contents) -> Identifier? {
+        sequence(first: patient) { $0.survivor.flatMap { contents.patients[$0] } }
+            .prefix(PatientLink.chainMax).first { !$0.isReplaced }?.subject
     }
 
     // MARK: Keeping up
@@ -221,7 +237,8 @@ final class Roster: Sendable {
         return Patient(
             subject: subject, token: try ResearchToken.choice(subject, nil),
             sensitivity: found.data.sensitivity, isReplaced: ReplacedMark.isIn(entries),
-            links: links)
+            links: links,
+            survivor: mayHaveLinks ? try index.survivors(of: found.row).first?.row.record : nil)
     }
 }
 

@@ -4,7 +4,7 @@ extension SurveyService {
     /// Writes a survey's id as a private record. Unlike others it is in a person's name, because
     /// only such a record has a proof.
     func commit(_ id: String, as record: Identifier, by caller: Caller) async throws {
-        let request = WriteRequest(caller: caller)
+        let request = WriteRequest(caller: caller, reader: nil)
         let content = JSONObject.resource(
             PrivateRecord.type, id: "\(record)", JSONObject(["keys": ["survey"], "data": id]))
         let target = Planner.Target(

@@ -50,7 +50,7 @@ final class Screening: Sendable {
             let patient = try reader.referenced(
                 type: "Patient", id: String(id.trimmingPrefix("Patient/")))
             guard let patient, patient.data.subject.map(eligible.contains) == true,
-                try reader.note(.listing, patient)
+                try reader.authorize(.listing, patient)
             else {
                 throw NodeError(
                     .conflict,

@@ -142,13 +142,12 @@ struct CashDesk: CareHandler {
 
     /// The tests, medicines and procedures that were added to a visit after a time.
     func orders(in visit: VersionRow, afterMs: Int64) throws -> [FoundRecord] {
-        let void = ["cancelled", "draft", "entered-in-error", "not-done", "revoked"]
         let referral = IndexClause.token(
             parameter: "category", anyOf: RequestKind.allCases.map { .anySystem(code: $0.rawValue) }
         )
-        let clauses: [IndexClause] = [.inVisit(visit), .not(.status(void)), .not(referral)]
+        let clauses: [IndexClause] = [.inVisit(visit), .not(referral)]
         return try ["ServiceRequest", "Procedure", "MedicationRequest"].flatMap {
-            try find($0, clauses)
+            try find($0, clauses + IndexClause.counted($0))
         }.filter {
             try $0.row.lastUpdatedMs > afterMs && createdMs($0.row) > afterMs
                 && $0.data.subject == records.index.subject(of: visit.record)

@@ -61,7 +61,7 @@ struct InvoiceDraft {
             // An invoice is itemised, so whoever bills learns of orders that the clinic sells.
             let billing = charge.price == nil ? care.reader : care.reader.forInvoicing()
             if found.data.sensitivity.isEmpty, try billing.mayRead(found),
-                try billing.note(.listing, found)
+                try billing.authorize(.listing, found)
             {
                 add(charge)
                 continue

@@ -45,10 +45,10 @@ struct MonthlyReport {
         let near = DateMatch(
             .approximately, lowMs: span.lowMs - CashBook.zoneMs,
             highMs: span.highMs + CashBook.zoneMs)
-        let clauses: [IndexClause] = [
-            .date(parameter: "date", anyOf: [near]),
-            .not(.status(["cancelled", "entered-in-error", "planned"])),
-        ]
+        let clauses: [IndexClause] =
+            [
+                .date(parameter: "date", anyOf: [near])
+            ] + IndexClause.counted("Encounter")
         for visit in try await care.unaudited("Encounter", clauses) {
             let start = visit.reading.time.start ?? ""
             guard (start.contains("T") ? book.day(visit.startMs) : start).hasPrefix(month) else {
@@ -77,7 +77,7 @@ struct MonthlyReport {
             let certainty = condition.json["verificationStatus"]?.code ?? "confirmed"
             let key = line(code ?? condition.reading.title.lowercased(), certainty)
             guard condition.reading.mistake == nil, seen.insert(key).inserted else { continue }
-            guard try care.reader.mayRead(found), try care.reader.note(.listing, found) else {
+            guard try care.reader.mayRead(found), try care.reader.authorize(.listing, found) else {
                 withheld += 1
                 continue
             }

@@ -126,8 +126,7 @@ struct Basket {
         }
         let certainty = row["provisional"] == nil ? "confirmed" : "provisional"
         let known = try await chart.active("Condition").first {
-            $0.names(code) && ClinicalState($0.json, nowMs: handler.nowMs).isCurrent
-                && $0.json["verificationStatus"]?.code ?? "confirmed" == certainty
+            $0.names(code) && $0.json["verificationStatus"]?.code ?? "confirmed" == certainty
         }
         if let known { return problems.append(known) }
         let category = chart.visit == nil ? "problem-list-item" : "encounter-diagnosis"

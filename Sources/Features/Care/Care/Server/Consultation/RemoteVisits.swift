@@ -110,7 +110,7 @@ extension CareRecord {
 
     /// The meeting link of an Appointment that is still to be kept.
     var comingMeetingLink: String? {
-        let isOver = ["cancelled", "entered-in-error", "fulfilled", "noshow"].contains(
+        let isOver = ["cancelled", RecordStatus.enteredInError, "fulfilled", "noshow"].contains(
             reading.state ?? "")
         return type == "Appointment" && !isOver ? meetingLink : nil
     }

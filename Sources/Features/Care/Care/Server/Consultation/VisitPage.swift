@@ -9,6 +9,7 @@ struct VisitPage: CareHandler {
     private static var visitParts: [(type: String, title: String)] {
         [
             ("Observation", localized("Vital signs and results")),
+            ("DiagnosticReport", localized("Reports")),
             ("DocumentReference", localized("Notes")),
             ("Condition", localized("Diagnoses")),
             ("MedicationRequest", localized("Prescriptions")),
@@ -20,10 +21,11 @@ struct VisitPage: CareHandler {
     func layout(for patient: CareRecord) async throws -> ChartLayout {
         var layout = ChartLayout()
         guard care.may(CareRoles.clinicians) else { return layout }
-        let (rows, hasOlder) = try reader.compartment(patient.stored.row.record).latest(
-            types: ["Encounter"], atMost: Self.visitsMax)
-        let (visits, unread) = try await reader.readable(rows)
-        let items = try visits.map { try CareRecord($0, for: reader) }.map { visit in
+        let showsAll = try parameters.value("visits") == "all"
+        let visits = try await PatientHistory(of: patient.stored.row.record, reader)
+            .visits(atMost: showsAll ? PatientHistory.recordsMax : Self.visitsMax)
+        let empty = reader.nothing(of: "Encounter")
+        let items = try visits.versions.map { try CareRecord($0, for: reader) }.map { visit in
             WorkItem(
                 visit.summary, path: visit.visitPath + "/summary",
                 detail: line(visit.reading.finding, visit.clinician?.display),
@@ -33,9 +35,14 @@ struct VisitPage: CareHandler {
         }
         layout.tabs = [
             Tab("visits", localized("Visits")) { html in
-                html.worklist(items, empty: localized("None in the records that you can read"))
-                if hasOlder || unread > 0 {
-                    html.paragraph(localized("The timeline has more."), style: "quiet")
+                html.worklist(items, empty: empty)
+                if !visits.unread.isEmpty {
+                    html.paragraph(
+                        localized("Some records cannot be read at the moment."), style: "alert")
+                }
+                if visits.hasOlder {
+                    html.buttonRow(
+                        localized("Show all visits"), "/patients/\(patient.id)?visits=all#visits")
                 }
             }
         ]
@@ -73,6 +80,7 @@ struct VisitPage: CareHandler {
                 found.append(known)
             }
             found.removeAll { $0.reading.mistake != nil || !ids.contains($0.patientID) }
+            if type == "DiagnosticReport" { found.removeAll { !$0.json.statesFinding } }
             if found.contains(where: \.isSensitive) { isSensitive = true }
             var lines = found.map { entry($0, list) }
             if isCut {
@@ -133,7 +141,7 @@ struct VisitPage: CareHandler {
         var path = "\(record.chartPath ?? "")#\(record.reference)"
         var detail = record.reading.ending(nowMs: nowMs).map(translated)
         switch record.type {
-        case "Observation":
+        case "Observation", "DiagnosticReport":
             detail = line(
                 record.reading.finding.map(QuantityView.plain),
                 record.reading.state == "final" ? nil : record.reading.state.map(translatedTerm))

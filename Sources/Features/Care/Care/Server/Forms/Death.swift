@@ -6,7 +6,7 @@ extension EntryForm {
         name: "death", label: translatable("Death"), title: translatable("Record a death"),
         roles: CareRoles.doctors,
         fields: { chart in
-            let known = String(chart.patient.json["deceasedDateTime"]?.string?.prefix(10) ?? "")
+            let known = Death(of: chart.patient.json)?.day ?? ""
             let date = Field(
                 "died", localized("Date of death"), .date, isRequired: !chart.isDeceased,
                 initial: known)
@@ -40,7 +40,6 @@ extension EntryForm {
 }
 
 extension Chart {
-    fileprivate var isDeceased: Bool {
-        patient.json.choice("deceased").map { $0.value.bool != false } ?? false
-    }
+    /// The form changes only this Patient, whatever a linked one says.
+    fileprivate var isDeceased: Bool { Death(of: patient.json) != nil }
 }

@@ -20,7 +20,9 @@ extension EntryForm {
             ]
         },
         entries: { chart, values in
-            [
+            let code = try chart.diagnosis(values)
+            if let known = try await chart.knownProblem(code, values) { return [known] }
+            return [
                 chart.creating(
                     "Condition",
                     [
@@ -30,7 +32,7 @@ extension EntryForm {
                             JSONObject.hl7("condition-ver-status", $0)
                         },
                         "category": [JSONObject.hl7("condition-category", "problem-list-item")],
-                        "code": try chart.diagnosis(values),
+                        "code": code,
                         "onsetDateTime": try chart.day("onset", values),
                         "recordedDate": chart.handler.now, "recorder": chart.author,
                         "note": JSONObject.texts(values["comment"]),
@@ -130,12 +132,32 @@ extension Chart {
         return JSONObject(["coding": [coding], "text": text])
     }
 
+    /// The change to a problem that she already has; `nil` for a new one.
+    fileprivate func knownProblem(_ code: JSONObject?, _ values: FormValues) async throws
+        -> JSONObject?
+    {
+        guard let concept = try code?.parsed(),
+            let known = try await active("Condition").first(where: { $0.names(concept) })
+        else { return nil }
+        let certainty = known.json["verificationStatus"]?.code ?? "confirmed"
+        guard certainty != "confirmed", values["certainty"] == "confirmed" else {
+            throw FormError(
+                "problem", localized("\(known.reading.shownTitle) is already on the problem list."))
+        }
+        confirm([
+            localized(
+                "\(known.reading.shownTitle) is already on the problem list. This confirms it.")
+        ])
+        return try known.changing(
+            JSONObject(["verificationStatus": JSONObject.hl7("condition-ver-status", "confirmed")]))
+    }
+
     /// This member's problems or allergies that still hold.
     func active(_ type: String) async throws -> [CareRecord] {
-        try await handler.ownRecords(
-            type, of: patient, [("clinical-status:not", "inactive,resolved")]
-        )
-        .filter { $0.reading.mistake == nil }
+        let history = PatientHistory(of: patient.stored.row.record, handler.reader)
+        let found = try await type == "Condition" ? history.problems() : history.allergies()
+        guard found.unread.isEmpty else { throw CareReader.unreadable }
+        return try found.versions.map { try CareRecord($0) }.filter { !$0.isCopy }
     }
 
     fileprivate func allergy(_ values: FormValues) async throws -> [JSONObject] {

@@ -220,7 +220,8 @@ extension Chart {
         let earlier = try await handler.ownRecords(
             "Observation", of: patient,
             [
-                ("code", "29463-7,3141-9"), ("status:not", "cancelled,entered-in-error"),
+                ("code", BodySize.weightCodes.joined(separator: ",")),
+                ("status:not", RecordStatus.void("Observation").joined(separator: ",")),
                 ("date", "le\(time)"), ("_sort", "-date"),
             ], atMost: 5)
         guard let last = earlier.first,

@@ -183,7 +183,8 @@ extension Chart {
             let manual = type == "Observation" ? [("code:not", "urn:cairn:senml|")] : []
             let found = try await handler.ownRecords(
                 type, of: patient, manual + [("_sort", "-_lastUpdated")], atMost: limit)
-            options += found.filter { $0.reading.mistake == nil }.map {
+            // An order carries the records of one Patient.
+            options += found.filter { $0.json.counts && $0.patientID == patient.id }.map {
                 (
                     $0.reference,
                     line(
@@ -197,16 +198,11 @@ extension Chart {
 
     /// The current allergies, problems and medicines at all members.
     private func summary() async throws -> [StoredVersion] {
-        var records = [StoredVersion]()
-        for type in ["AllergyIntolerance", "Condition"] {
-            records += try await handler.search(
-                type, [("patient", patient.id), ("_sort", "-_lastUpdated")]
-            )
-            .filter { ClinicalState($0.json, nowMs: handler.nowMs).isCurrent }.map(\.stored)
-        }
+        let history = PatientHistory(of: patient.stored.row.record, handler.reader)
+        let found = try await [history.allergies(), history.problems()]
         let list = try await MedicationList(of: patient.stored.row.record, in: handler.reader)
-        guard list.unread.isEmpty else { throw CareReader.unreadable }
-        return records + list.current.map(\.stored)
+        guard (list.unread + found.flatMap(\.unread)).isEmpty else { throw CareReader.unreadable }
+        return found.flatMap(\.versions) + (list.current + list.prohibited).map(\.stored)
     }
 
     /// What a request to one member attaches, and the note that says what it does not.

@@ -190,7 +190,8 @@ struct CalendarPage: CareHandler {
         let name = try await care.patientName(record)
         let change = StatusChange.appointment
         let isOpen = change.applies(to: record)
-        let isDeceased = try record.stored.sidecar.patient.map(records.index.isDeceased) == true
+        let isDeceased =
+            try record.stored.sidecar.patient.map(reader.access.isDeceased(subject:)) == true
         let sharing = agenda.overlapping(slot.start.ms, slot.endMs).count {
             $0.clinician != nil && $0.clinician == slot.clinician
         }

@@ -165,7 +165,7 @@ struct OwnAppointments: CareHandler {
                 .caller,
             !CareRoles.clinicians.isDisjoint(with: author.roles)
         else { throw Self.notOnline }
-        try await BundleProcessor(records, WriteRequest(caller: author)).write([entry])
+        try await BundleProcessor(records, WriteRequest(caller: author, reader: nil)).write([entry])
         try await node.access.note(.appointment, by: caller.person, for: account.subject)
         return .saved(next: account.path + "/appointments")
     }

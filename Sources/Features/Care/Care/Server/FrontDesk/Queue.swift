@@ -72,7 +72,7 @@ struct PatientQueue: CareHandler {
                 }
             }
         }
-        var entries = [try visit.changing(JSONObject(["status": "entered-in-error"]))]
+        var entries = [try visit.changing(JSONObject(["status": RecordStatus.enteredInError]))]
         for reference in try visit.stored.parsed().references("appointment") {
             guard let booked = try await care.resolve(reference.literal), !booked.isCopy,
                 booked.reading.state == "fulfilled", booked.patientID == visit.patientID

@@ -57,6 +57,7 @@ struct MedicationPage: CareHandler {
             for gap in gaps {
                 html.paragraph(localized("This list may be incomplete. \(gap)"), style: "alert")
             }
+            for entry in list.prohibited { html.paragraph(entry.prohibition, style: "alert") }
             check?(&html)
             if let local { addButtons(local, &html) }
             for (title, id, rows) in sections {
@@ -66,7 +67,9 @@ struct MedicationPage: CareHandler {
                         $0.safetyReport(review)
                     }
                 }
-                html.section(title, id: id) { Self.write(rows, &$0) }
+                let empty = reader.nothing(
+                    of: id == "vaccinations" ? "Immunization" : "MedicationRequest")
+                html.section(title, id: id) { Self.write(rows, empty: empty, &$0) }
             }
         }
     }
@@ -157,7 +160,7 @@ struct MedicationPage: CareHandler {
         // A medicine that was stopped on purpose needs a new prescription, not a renewal.
         if entry.isPrescription, !entry.isCopy, care.may(CareRoles.doctors),
             entry.reportedStop == nil,
-            entry.json["doNotPerform"]?.bool != true, entry.json["statusReason"] == nil,
+            !entry.json.isNegated, entry.json["statusReason"] == nil,
             ["active", "completed"].contains(entry.json["status"]?.string)
         {
             row.buttons.append((localized("Renew"), "/prescribe/\(local.id)?renew=\(id)"))
@@ -190,9 +193,9 @@ struct MedicationPage: CareHandler {
             badge: dose.reading.state == "not-done" ? localized("not given") : flaw, notes: [facts])
     }
 
-    private static func write(_ rows: [Row], _ html: inout HTML) {
+    private static func write(_ rows: [Row], empty: String, _ html: inout HTML) {
         if rows.isEmpty {
-            html.paragraph(localized("None in the records that you can read."), style: "quiet")
+            html.paragraph(empty, style: "quiet")
         }
         for row in rows {
             html.element("article", [("class", "medicine")]) { html in

@@ -163,7 +163,8 @@ extension CareReader {
             "Observation",
             [
                 ("patient", patient.id), ("code", codes.joined(separator: ",")),
-                ("status:not", "cancelled,entered-in-error"), ("_sort", "-date"),
+                ("status:not", RecordStatus.void("Observation").joined(separator: ",")),
+                ("_sort", "-date"),
             ], atMost: limit
         ).compactMap { BodySize($0.json) }
     }

@@ -126,7 +126,7 @@ struct RecallPage: CareHandler {
                 let row = try records.index.records(ofSubject: subject, type: "Patient").first,
                 let named = try await care.resolve(row.reference),
                 let patient = try await care.localPatient(for: named), !patient.isDeceased,
-                !named.isDeceased, cause.match <= lines[patient.name + patient.id]?.match ?? .other
+                cause.match <= lines[patient.name + patient.id]?.match ?? .other
             else { continue }
             let tests = try reader.combined(row.record).subjects.flatMap { results[$0] ?? [] }
             guard try await best(of: tests, by: { _ in .coded }) == nil else { continue }

@@ -101,7 +101,9 @@ struct PatientRound {
         besides orders: [MedicationEntry], of subjects: [Identifier], _ care: CareReader
     ) throws -> Bool {
         guard !subjects.isEmpty else { return false }
-        let active = [.subject(anyOf: subjects), CopyMark.absent, status(["active"])]
+        let active: [IndexClause] = [
+            .subject(anyOf: subjects), CopyMark.absent, .status(RecordStatus.openOrder),
+        ]
         guard try care.hidden("MedicationRequest", active).isEmpty else { return true }
         guard !orders.isEmpty else { return false }
         let requests = orders.map {
@@ -109,13 +111,9 @@ struct PatientRound {
         }
         let doses: [IndexClause] = [
             .subject(anyOf: subjects), .reference(parameter: "request", anyOf: requests),
-            status(recorded),
+            .status(recorded),
         ]
         return try !care.hidden("MedicationAdministration", doses).isEmpty
-    }
-
-    private static func status(_ codes: [String]) -> IndexClause {
-        .token(parameter: "status", anyOf: codes.map { .anySystem(code: $0) })
     }
 
     /// What she was given, of any medicine and under any prescription.
@@ -125,7 +123,7 @@ struct PatientRound {
     func hiddenDoses(_ care: CareReader) async throws -> [GivenDose] {
         guard !subjects.isEmpty else { return [] }
         let rows = try care.hidden(
-            "MedicationAdministration", [.subject(anyOf: subjects), Self.status(Self.recorded)])
+            "MedicationAdministration", [.subject(anyOf: subjects), .status(Self.recorded)])
         return try await care.records.open(rows, isDecided: true).map { try CareRecord($0) }
             .filter(\.wasGiven).map(given)
     }

@@ -91,7 +91,7 @@ extension Subscriptions {
         reader.room = nil
         guard parts.count == 2, let record = Identifier(hex: parts[0]),
             let found = try access.records.index.found(record: record), !found.row.deleted,
-            try reader.heard.judge(found, .read).decision.isPermitted
+            try reader.ignoringLease.judge(found, .read).decision.isPermitted
         else { return nil }
         func version(to operation: AccessOperation, by reader: RecordReader) async throws
             -> StoredVersion?
@@ -106,7 +106,7 @@ extension Subscriptions {
                 return nil
             }
         }
-        var isExport = try content == .fullResource && reader.heard.mayExport(found)
+        var isExport = try content == .fullResource && reader.ignoringLease.mayExport(found)
         if isExport, parts[1] != "\(found.row.version)" {
             // An earlier version may be hidden although the newest is not.
             let unaudited = try access.reader(reader.request, access.trail(), access.records)

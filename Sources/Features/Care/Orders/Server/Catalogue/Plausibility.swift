@@ -57,9 +57,8 @@ package struct Plausibility {
 
     /// Also true where the date of death is unknown.
     private func isAfterDeath(_ observation: JSONView) -> Bool {
-        guard let died = patient?["deceasedDateTime"]?.filled?.prefix("2000-01-01".count) else {
-            return patient?["deceasedBoolean"]?.bool == true
-        }
+        guard let death = patient.flatMap({ Death(of: $0) }) else { return false }
+        guard let died = death.day else { return true }
         return (observation.clinicalDate?.text ?? "").prefix(died.count) > died
     }
 

@@ -44,7 +44,7 @@ extension OrderHandler {
     }
 
     func readableParts(_ found: [FoundRecord]) async throws -> [ResultPart] {
-        let noted = try found.filter { try reader.mayRead($0) && reader.note(.opening, $0) }
+        let noted = try found.filter { try reader.mayRead($0) && reader.authorize(.opening, $0) }
         return try await reader.access.parts(reader.readable(noted.map(\.row)).versions)
     }
 }
@@ -70,7 +70,7 @@ package struct TriageScore {
                 }
         }
         guard let set = urgent ?? sets.last,
-            try set.records.allSatisfy({ try reader.note(.opening, $0) })
+            try set.records.allSatisfy({ try reader.authorize(.opening, $0) })
         else { return nil }
         isUrgent = urgent != nil
         takenMs = set.takenMs

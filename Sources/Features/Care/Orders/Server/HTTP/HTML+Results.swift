@@ -75,7 +75,7 @@ extension HTML {
 }
 
 extension Order {
-    /// "entered-in-error" as "Entered in error".
+    /// A status such as `on-hold` as "On hold".
     static func words(status: String) -> String {
         let words = translatedTerm(
             status == "revoked" ? "cancelled" : status.replacing("-", with: " "))

@@ -54,7 +54,7 @@ final class OrderHandler: RouteHandler {
     /// "Maren Castellanos, born 3 March 1961".
     static func label(_ patient: JSONView) -> String {
         let born = patient["birthDate"]?.filled.map { ", born \(Local.date($0))" }
-        let hasDied = patient["deceasedDateTime"] != nil || patient["deceasedBoolean"]?.bool == true
+        let hasDied = Death(of: patient) != nil
         return (patient["name"]?.humanName ?? "Unnamed patient") + (born ?? "")
             + (hasDied ? ", deceased" : "")
     }

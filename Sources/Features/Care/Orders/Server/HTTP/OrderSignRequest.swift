@@ -51,7 +51,7 @@ struct OrderSignRequest {
             guard let draft = entry["resource"], let type = draft["resourceType"]?.string else {
                 throw refusal(field, "a FHIR resource")
             }
-            guard type == "ServiceRequest", draft["doNotPerform"]?.bool != true else { return nil }
+            guard type == "ServiceRequest", !draft.isNegated else { return nil }
             if let subject = draft.reference("subject")?.id(ofType: "Patient"), subject != patient {
                 throw refusal("\(field).subject", "the Patient of context.patientId")
             }

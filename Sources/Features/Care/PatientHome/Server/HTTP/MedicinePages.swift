@@ -10,7 +10,7 @@ extension HomeHandler {
         let list = try await MedicationList(of: account.row.record, in: reader)
         let alerts =
             try await PrescriptionsFeature.recalls(context)
-            + gaps(account, hasUnread: !list.unread.isEmpty)
+            + gaps(account, hasUnread: !list.unread.isEmpty) + list.prohibited.map(\.prohibition)
         let requests = try await conversations.all("\(caller.person)", reader).map(\.value)
         let writes = try await mayWrite(for: account.subject)
         let medicines = list.current.sorted { $0.title.lowercased() < $1.title.lowercased() }
@@ -22,9 +22,10 @@ extension HomeHandler {
                 return try Accounts(node: node).memberName(origin.custodian)
             }
         }
+        let nothing = try reader.nothing(of: "MedicationRequest")
         return await page(localized("Medicines"), of: account, gaps: alerts) { html in
             if list.current.isEmpty {
-                html.element("p", localized("None in the records that you can read."))
+                html.element("p", nothing)
             }
             for (entry, keeper) in zip(medicines, keepers) {
                 let row = entry.stored.row

@@ -8,6 +8,7 @@ extension HomeHandler {
         let (account, patient) = try await patient()
         let results = try await TestResults(of: account, patient, self)
         let gaps = try await gaps(account, hasUnread: results.hasUnread)
+        let nothing = try reader.nothing(of: "Observation")
         return await page(localized("Test results"), of: account, gaps: gaps) { html in
             html.paragraph(
                 localized(
@@ -19,7 +20,7 @@ extension HomeHandler {
             html.element("div", [("id", "results")]) { html in
                 html.worklist(
                     results.current.map { $0.item(titled: $0.title) },
-                    empty: localized("None in the records that you can read."))
+                    empty: nothing)
             }
             if results.hasOlder { html.buttonRow(localized("Older results"), account.path) }
         }

@@ -143,10 +143,10 @@ struct PatientFacts {
     /// The newest, if it is recent or came with the order.
     private mutating func measurement(_ codes: [String], in unit: String) async throws -> String? {
         let attached = order.references("supportingInfo").map(\.literal)
-        let valid = Self.codes(
-            "status", ["preliminary", "final", "amended", "corrected", "unknown"])
         let newest = try reader.find(
-            "Observation", [.subject(anyOf: subjects), Self.codes("code", codes), valid],
+            "Observation",
+            [.subject(anyOf: subjects), Self.codes("code", codes)]
+                + IndexClause.counted("Observation"),
             limit: .max
         )
         .max { ($0.data.dataMs, $0.row.lastUpdatedMs) < ($1.data.dataMs, $1.row.lastUpdatedMs) }

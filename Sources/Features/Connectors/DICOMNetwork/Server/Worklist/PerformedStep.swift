@@ -110,7 +110,7 @@ struct PerformedStep {
                 guard let patient = try await matcher.patient(of: one.item.order),
                     try await matcher.names(
                         patient, attributes, isUnique: one.procedure[.study] == reference[.study]),
-                    try reader.note(.listing, one.found)
+                    try reader.authorize(.listing, one.found)
                 else { continue }
                 patients.insert(patient.found.row.reference)
                 steps.append(one)
@@ -168,7 +168,7 @@ struct PerformedStep {
         let statuses = [
             "IN PROGRESS": "in-progress", "COMPLETED": "completed",
             "DISCONTINUED": reason?.hasCode([Self.wrongEntry]) == true
-                ? "entered-in-error" : "stopped",
+                ? RecordStatus.enteredInError : "stopped",
         ]
         guard let status = statuses[stated ?? "IN PROGRESS"] else {
             throw Refusal(
@@ -177,7 +177,7 @@ struct PerformedStep {
         let code = JSONObject(["text": attributes[0x0040_0254] ?? json["code"]?.concept])
         let output = StepOutput(step: uid, attributes, procedure: json)
         // The images go first, since a scanner cannot repeat its message once the step has ended.
-        if status == "entered-in-error" {
+        if status == RecordStatus.enteredInError {
             guard
                 let patient = try await ImagingOrderMatcher(reader).patient(
                     json.reference("subject"))

@@ -81,7 +81,7 @@ struct WorklistQuery: Sendable {
                 var facts = try PatientFacts(listed.order.json, found, patient.found, reader)
                 try await facts.add(wanted, to: &item)
                 guard ofItem.match(item),
-                    try facts.sources.allSatisfy({ try reader.note(.opening, $0) })
+                    try facts.sources.allSatisfy({ try reader.authorize(.opening, $0) })
                 else { continue }
                 item[items: .steps] = [step]
                 matches.found.append(item)

@@ -146,7 +146,7 @@ extension StoredVersion {
             guard let name = root.codes("code", in: Series.nameSystem).first,
                 let value = finite(quantity?.value),
                 let time = root["effectiveDateTime"]?.string ?? root.period("effectivePeriod")?.end,
-                root["status"]?.string != "entered-in-error"
+                root.counts
             else { return nil }
             return DeviceChart.Point(
                 id: row.fhirID, name: name, time: time, label: root["code"]?["text"]?.string,

@@ -62,7 +62,7 @@ struct Transcript: PatientRecordValue {
                 + owners.compactMap { try index.subject(of: $0) })
         for found in try subjects.flatMap(index.found(ofSubject:))
         where try found.row.type != "Binary" && !reader.mayRead(found) {
-            return try reader.note(.opening, found)
+            return try reader.authorize(.opening, found)
         }
         let document = VersionRow(
             record: row.record, type: "DocumentReference", fhirID: row.fhirID, version: row.version,
@@ -71,7 +71,7 @@ struct Transcript: PatientRecordValue {
             var data = AccessedData(
                 record: row.record, type: document.type, subject: subject, dataMs: receivedMs)
             data.sensitivity = .all
-            return try reader.note(.opening, FoundRecord(row: document, data: data))
+            return try reader.authorize(.opening, FoundRecord(row: document, data: data))
         }
     }
 }

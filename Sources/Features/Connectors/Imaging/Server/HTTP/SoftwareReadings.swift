@@ -13,7 +13,7 @@ struct SoftwareReadings {
     init(ofStudies ids: [String], subject: Identifier?, _ reader: RecordReader) async throws {
         var found: [FoundRecord] = []
         if let subject, !ids.isEmpty {
-            let withdrawn = ["cancelled", "entered-in-error"].map { TokenMatch.anySystem(code: $0) }
+            let withdrawn = RecordStatus.void("Observation").map { TokenMatch.anySystem(code: $0) }
             let clauses: [IndexClause] = [
                 .subject(anyOf: [subject]),
                 .token(

@@ -128,11 +128,11 @@ struct ViewerPage: RouteHandler {
         var reports: [(VersionRow, JSONView)] = []
         for found in try records.index.rows(query, in: reader.scope) {
             let report = try await reader.opened(found.row).parsed()
-            guard !["cancelled", "entered-in-error"].contains(report["status"]?.string),
+            guard report.counts,
                 references(report, "imagingStudy").contains(study.row.reference)
                     || !references(report, "basedOn").isDisjoint(
                         with: references(study.json, "basedOn")),
-                try reader.note(.opening, found)
+                try reader.authorize(.opening, found)
             else { continue }
             reports.append((found.row, report))
         }

@@ -175,7 +175,7 @@ package struct ImagingOrderMatcher: Sendable {
         // An order for the wrong patient is cancelled, and placed again with the same UID.
         let all = try await opened(found)
         let standing = all.filter {
-            !["revoked", "entered-in-error"].contains($0.json["status"]?.string)
+            !["revoked", RecordStatus.enteredInError].contains($0.json["status"]?.string)
         }
         return standing.isEmpty ? all : standing
     }

@@ -11,14 +11,14 @@ package struct PatientAliases: Sendable {
 
     /// Audits the reads. `nil` if the reader may not have the patient.
     package init?(_ patient: OrderedPatient, _ reader: RecordReader) async throws {
-        guard try reader.note(.opening, patient.found) else { return nil }
+        guard try reader.authorize(.opening, patient.found) else { return nil }
         let record = patient.found.row.record
         let listed = patient.attributes()[.patientID] ?? ""
         self.listed = listed
         patients = [patient.json]
         for found in try reader.combined(record).patients
         where try found.row.record != record && found.data.share == nil
-            && reader.note(.opening, found)
+            && reader.authorize(.opening, found)
         {
             patients.append(try await reader.records.open(found.row, isDecided: true).parsed())
         }

@@ -66,7 +66,7 @@ struct Study: Sendable {
     }
     var rejected: RejectedInstances { RejectedInstances(json) }
     var patient: String? { json.reference("subject")?.literal }
-    var isWithdrawn: Bool { json["status"]?.string == "entered-in-error" }
+    var isWithdrawn: Bool { json.isEnteredInError }
     /// Whether it holds only rejections, so that its next instance starts it anew.
     var isEmptied: Bool { series.isEmpty && !rejected.digests.isEmpty }
     /// Whether DICOMweb has anything of it.

@@ -79,7 +79,7 @@ package struct StudyChange: Sendable {
     package func instances(_ reader: RecordReader, without sent: Set<String>) async throws -> [(
         String, ImageArchive.Instance
     )] {
-        guard try reader.note(.opening, found) else {
+        guard try reader.authorize(.opening, found) else {
             throw NodeError(.forbidden, "the study may not be exported")
         }
         let due = added.filter { !sent.contains($0.file.digest) }

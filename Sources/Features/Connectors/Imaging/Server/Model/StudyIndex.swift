@@ -136,7 +136,7 @@ struct StudyReader {
     /// - Throws: `notFound`, also where it is hidden from the caller.
     func study(uid: String) async throws -> Study {
         for found in try records.studies.find(uid: uid, in: reader.scope)
-        where try reader.note(.opening, found) {
+        where try reader.authorize(.opening, found) {
             let study = try await records.studies.study(found, by: reader)
             if study.isServed { return study }
         }
@@ -180,7 +180,7 @@ struct StudyReader {
     func ownStudy(uid: String) async throws -> Study? {
         guard let found = try records.studies.find(uid: uid, in: reader.scope).first,
             found.data.share == nil,
-            try reader.note(.listing, found)
+            try reader.authorize(.listing, found)
         else { return nil }
         return try await records.studies.study(found)
     }

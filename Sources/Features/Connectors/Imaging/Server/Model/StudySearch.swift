@@ -115,7 +115,7 @@ struct StudySearch {
     ) async throws {
         let series = study.series.map { ($0, ofStudy.adding(attributes(of: $0, in: study))) }
             .filter { query.matches($0.1, at: .series) }
-        guard !series.isEmpty, try reader.note(.opening, found) else { return }
+        guard !series.isEmpty, try reader.authorize(.opening, found) else { return }
         guard level == .instance else {
             for row in level == .study ? [ofStudy] : series.map(\.1) where page.admits(row) {
                 try take(row, study, nil)

@@ -34,7 +34,8 @@ struct WrongEntries {
 
     private func procedures(areWrong: Bool, _ more: [IndexClause] = []) throws -> [FoundRecord] {
         let status = IndexClause.token(
-            parameter: "status", anyOf: [.anySystem(code: "entered-in-error")], negated: !areWrong)
+            parameter: "status", anyOf: [.anySystem(code: RecordStatus.enteredInError)],
+            negated: !areWrong)
         let clauses = [.subject(anyOf: subjects), CopyMark.absent, status] + more
         return try records.index.rows(
             IndexQuery(type: "Procedure", clauses: clauses, limit: .max), in: .whole)

@@ -37,7 +37,7 @@ extension InstanceStore {
         guard Self.instancesWithAddenda.contains(growing.uids.count), study.hasPatient(of: first),
             Set(uids).count == uids.count, batch.allSatisfy(isPlain),
             try records.studies.find(withInstances: uids, in: .whole).isEmpty,
-            try reader.note(.listing, now)
+            try reader.authorize(.listing, now)
         else { return false }
         defer { merger.schedule(now.row.record) }
         try await commit(addendum: batch, to: study)

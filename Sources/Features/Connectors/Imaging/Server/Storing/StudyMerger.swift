@@ -119,8 +119,9 @@ final class StudyMerger: PrimaryWorker, AddendumMerger {
             {
                 entries.append(.updating(study.row.reference, with: next, etag: study.row.etag))
             }
-            _ = try await BundleProcessor(records, WriteRequest(caller: author)).transaction(
-                JSONObject.transaction(entries).bytes, files: [:])
+            _ = try await BundleProcessor(records, WriteRequest(caller: author, reader: nil))
+                .transaction(
+                    JSONObject.transaction(entries).bytes, files: [:])
         }
     }
 }

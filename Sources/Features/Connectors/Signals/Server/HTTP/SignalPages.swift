@@ -52,7 +52,7 @@ extension SignalsFeature: PageContributor {
         for found in try reader.records.index.rows(query, in: reader.scope)
         where documents.count < listedMax {
             if let document = try RecordingDocument(try await reader.opened(found.row)),
-                document.isOffered, try reader.note(.opening, found)
+                document.isOffered, try reader.authorize(.opening, found)
             {
                 documents.append(document)
             }

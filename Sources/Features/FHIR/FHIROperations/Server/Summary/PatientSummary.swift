@@ -42,7 +42,16 @@ extension OperationHandler {
         let person = try reader.combined(stored.row.record)
         let (listed, conflicts) = try await sectionEntries(
             of: person, reader, hasGaps: !gaps.isEmpty, only: only)
-        let patient = try Record(stored)
+        var patient = try Record(stored)
+        // An extract's entries are proved against what was stored.
+        if only == nil, Death(of: patient.resource) == nil,
+            let death = try await PatientHistory(of: stored.row.record, reader).death()
+        {
+            patient.resource = try patient.resource.setting([
+                "deceasedDateTime": death.time, "deceasedBoolean": death.time == nil ? true : nil,
+            ]).parsed()
+        }
+
         var set = RecordSet()
         try set.append(patient)
         var known = Set(person.ids.map { "Patient/\($0)" })
@@ -97,7 +106,7 @@ extension OperationHandler {
                 isExtract && report.data.share != nil
                     ? report.data.sensitivity.isPermitted(by: medicine.data.sensitivity)
                     : try reader.judge(report, .read).decision.isPermitted
-                        && reader.note(.opening, report)
+                        && reader.authorize(.opening, report)
             }
         }
         return Set(

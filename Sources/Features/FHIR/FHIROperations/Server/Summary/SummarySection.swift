@@ -49,7 +49,7 @@ struct SummarySection: Sendable {
             types: ["Observation", "DiagnosticReport"],
             isLatestOnly: true,
             includes: {
-                $0["result"] != nil || $0["conclusion"] != nil
+                $0["result"] != nil || $0.statesFinding
                     || $0.has("category", in: ["laboratory", "imaging", "LAB", "RAD"])
             }),
         SummarySection(
@@ -78,7 +78,7 @@ struct SummarySection: Sendable {
     /// Whether a resource is a mistake, or records what did not happen: no section lists it.
     static func isVoid(_ resource: JSONView) -> Bool {
         resource.has("status", in: ["not-done", "cancelled", "registered"])
-            || ClinicalState.voidCode(of: resource) != nil
+            || resource.isVoid
     }
 
     /// Whether a medicine is current, says that there is none, or reports a listed one as stopped.

@@ -106,7 +106,7 @@ struct CitedCopies: InsurancePart {
             guard let citation, let row = try copy(citation, of: entry),
                 let found = try records.index.found(record: row.record), !found.row.deleted,
                 try reader.judge(found, .read).decision.isPermitted,
-                try reader.note(.opening, found)
+                try reader.authorize(.opening, found)
             else { return nil }
             var opening = try insurance.sender.opening(row, try await insurance.sender.open(row))
             opening.reference = citation.reference

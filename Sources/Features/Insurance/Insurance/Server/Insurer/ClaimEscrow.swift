@@ -55,7 +55,7 @@ struct EscrowPayments: InsurancePart {
         try records.requireOnline()
         let committer = records.committer
         let engine = records.committer.engine
-        let intent = committer.intentBytes(file.writes, WriteRequest(caller: file.by))
+        let intent = committer.intentBytes(file.writes, WriteRequest(caller: file.by, reader: nil))
         do {
             _ = try await committer.commit(
                 file.writes, intentBytes: intent, stamps: [], caller: file.by, idempotency: nil)

@@ -26,7 +26,8 @@ struct ClaimSubmitter: InsurancePart {
         var checked: [(claim: JSONView, insurer: InsurerView)] = []
         for claim in intake.wanted {
             _ = try readable { try ClaimContent(claim) }
-            guard !["cancelled", "entered-in-error"].contains(claim["status"]?.string) else {
+            guard !["cancelled", RecordStatus.enteredInError].contains(claim["status"]?.string)
+            else {
                 throw NodeError(
                     .unprocessable, "Claim.status must be active",
                     hint: "withdraw a submitted claim with `cairn claim cancel ID`")

@@ -26,8 +26,8 @@ struct Account {
     }
 
     /// Checks only a patient's own account: a guardian may outlive a ward, and have other wards.
-    func requireLiving() throws {
-        if person?.knownRoles.contains(.patient) == true { try chart?.requireLiving() }
+    func requireLiving(_ access: AccessControl) throws {
+        if person?.knownRoles.contains(.patient) == true { try chart?.requireLiving(access) }
     }
 }
 
@@ -65,7 +65,7 @@ struct AccountHandler: RouteHandler {
                 invitation: invitation?.patient == nil ? invitation : nil)
         }
         guard holds(AccountsFeature.inviters) else { return nil }
-        let own = try records.patients(ofPerson: id).first?.record
+        let own = try records.resources("Patient", ofPerson: id).first?.record
         let (guardian, ward) = own == nil ? try await guardianship(of: id) : (nil, nil)
         let invited =
             invitation?.progress == .activated && person != nil ? nil : invitation?.patient

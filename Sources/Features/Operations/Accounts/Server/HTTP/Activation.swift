@@ -146,7 +146,7 @@ extension AccountHandler {
         // The signature may have reached the ledger without the request that follows it.
         guard let invitation = account.invitation, try node.engine.state.keyState(key.id) == nil
         else { return try await finish(account, values) }
-        try account.requireLiving()
+        try account.requireLiving(node.access)
         let sentence: String
         var details = [localized("You confirm that you have checked who they are.")]
         switch invitation.purpose {

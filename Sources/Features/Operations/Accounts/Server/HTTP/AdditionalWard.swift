@@ -29,7 +29,8 @@ extension AccountHandler {
         guard let text = values["account"] else { return nil }
         guard let person = try Identifier(hex: text).flatMap(node.people.person),
             person.member == node.identity.member,
-            person.knownRoles.contains(.patient), try records.patients(ofPerson: person.id).isEmpty
+            person.knownRoles.contains(.patient),
+            try records.resources("Patient", ofPerson: person.id).isEmpty
         else {
             throw FormError(
                 "account", localized("This is not a patient's account without a chart."))

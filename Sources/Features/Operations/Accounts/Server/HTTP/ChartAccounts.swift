@@ -183,7 +183,7 @@ extension AccountHandler {
                 .conflict, translatable("this chart was merged into another"),
                 hint: translatable("invite from that chart"))
         }
-        try chart.requireLiving()
+        try chart.requireLiving(node.access)
         guard try purpose != .patient || accounts(in: json).isEmpty else {
             throw NodeError(
                 .conflict, translatable("this patient already has an account"),

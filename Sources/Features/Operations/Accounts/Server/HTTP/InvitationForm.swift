@@ -12,7 +12,7 @@ extension AccountHandler {
         let hasPlan = person.entry.recovery(atMs: clock()) != nil
         if hasPlan { try requireRemovablePlan(of: person, account) }
         let isFirst = account.chart == nil && !account.hadKey
-        try account.requireLiving()
+        try account.requireLiving(node.access)
         if !isFirst {
             try requireStaffSignatures()
             try requireSigners(for: account)

@@ -102,7 +102,7 @@ struct LostRecordPages: RouteHandler {
         let chart = "/patients/\(patient.row.fhirID)"
         let reverted = try unreviewed(patient).flatMap(records.index.found(ofSubject:)).filter {
             try !records.index.lost.versions(of: $0.row.record).isEmpty && reader.mayRead($0)
-                && reader.note(.listing, $0)
+                && reader.authorize(.listing, $0)
         }
         let form = Form(
             "Review after lost records", action: chart + Self.path, fields: [],

@@ -84,7 +84,7 @@ struct Reverter: RouteHandler {
         guard let found = try records.index.found(record: record), !found.row.isPrivate,
             let newest = versions.firstIndex(where: { own.contains($0.place.transaction) })
         else { return nil }
-        guard try reader.note(.listing, found) else {
+        guard try reader.authorize(.listing, found) else {
             return Step(
                 item: Item(record: "\(record)", action: .fail, reason: "you may not read it"))
         }

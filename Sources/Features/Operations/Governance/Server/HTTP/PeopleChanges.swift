@@ -66,7 +66,8 @@ extension PeopleHandler {
             "Practitioner", id: known?.row.fhirID ?? "\(person)", members)
         // Without a reader: the administrator's role reads no records, not even this one.
         let request = WriteRequest(
-            caller: try caller, idempotencyKey: values.idempotencyKey, base: call.serverBase)
+            caller: try caller, idempotencyKey: values.idempotencyKey, base: call.serverBase,
+            reader: nil)
         _ = try await BundleProcessor(records, request).process(
             JSONObject.transaction([entry]).bytes)
     }

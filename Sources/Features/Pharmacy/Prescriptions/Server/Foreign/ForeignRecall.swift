@@ -20,7 +20,7 @@ package enum ForeignRecall {
     package static func current(_ clauses: [IndexClause], _ reader: RecordReader, nowMs: UInt64)
         throws -> [FoundRecord]
     {
-        let void = ["cancelled", "entered-in-error"].map(TokenMatch.anySystem)
+        let void = RecordStatus.uncounted("MedicationDispense").map(TokenMatch.anySystem)
         let marked: [IndexClause] = [
             .token(parameter: "identifier", anyOf: [.system(system)]),
             .token(parameter: "status", anyOf: void, negated: true),

@@ -71,7 +71,7 @@ package struct BasketPrescription {
         -> PageSection
     {
         let handler = try PrescriptionHandler(context)
-        guard try !handler.issuer.isDeceased(patient.row.record) else {
+        guard try !handler.issuer.access.isDeceased(patient.row.record) else {
             return { $0.paragraph(translated(Issuer.deceased.sentences), style: "alert") }
         }
         let profile = try await SafetyHandler(context).prescribingProfile(of: patient)
@@ -84,7 +84,7 @@ package struct BasketPrescription {
                 $0.name + (waits[$0.record]?.caveat.map { " (\(translated($0)))" } ?? "")
             }
             return names.isEmpty
-                ? localized("None in the records that you can read")
+                ? handler.reader.nothing(of: "MedicationRequest")
                 : Set(names).sorted().joined(separator: "; ")
         }
         let facts: [(String, String?)] = [
@@ -110,7 +110,7 @@ package struct BasketPrescription {
     ) async throws {
         let handler = try PrescriptionHandler(context)
         try handler.ledger.requireActive()
-        guard try !handler.issuer.isDeceased(patient.row.record) else {
+        guard try !handler.issuer.access.isDeceased(patient.row.record) else {
             throw FormError("medication", Issuer.deceased.sentences)
         }
         let dosage = try Self.dosage(in: values)

@@ -145,7 +145,7 @@ extension JSONView {
 
     private var dispenseBadge: String? {
         switch self["status"]?.string {
-        case "entered-in-error", "cancelled": localized("Undone")
+        case RecordStatus.enteredInError, "cancelled": localized("Undone")
         case "in-progress", "unknown": localized("Not confirmed by the pharmacy")
         default: nil
         }

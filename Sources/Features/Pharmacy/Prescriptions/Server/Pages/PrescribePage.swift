@@ -66,7 +66,7 @@ extension PrescriptionHandler {
             return .redirect(chart + (former?.query ?? "?write=medicine"))
         }
         try ledger.requireActive()
-        guard try !issuer.isDeceased(patient.row.record) else {
+        guard try !issuer.access.isDeceased(patient.row.record) else {
             return await page(title: localized("Prescribe"), status: .conflict) {
                 $0.paragraph(translated(Issuer.deceased.sentences), style: "alert")
             }

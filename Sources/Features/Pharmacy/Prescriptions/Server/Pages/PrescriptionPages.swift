@@ -44,7 +44,7 @@ extension PrescriptionsFeature: ChartContributor {
         let caller = try context.caller
         guard caller.member == context.node.identity.member, caller.holds(.practitioner),
             patient.sidecar.origin == nil,
-            try !PrescriptionHandler(context).issuer.isDeceased(patient.row.record)
+            try !PrescriptionHandler(context).issuer.access.isDeceased(patient.row.record)
         else { return [] }
         let path = "/patients/\(patient.row.fhirID)?write=medicine"
         return [PatientAction(localized("Prescribe"), path, group: .medication, rank: 2)]
@@ -100,7 +100,8 @@ extension PrescriptionHandler {
         var items = [(item: WorkItem, isOpen: Bool)]()
         for (stored, _) in try await open(query) {
             let order = try MedicationOrder(try stored.served())
-            guard order.quantity != nil, let source = try await issuer.source(stored.row.record),
+            guard order.quantity != nil, !order.json.isVoid,
+                let source = try await issuer.source(stored.row.record),
                 let entry = try await listedEntry(of: source)
             else { continue }
             let status = entry.status(atMs: ledger.nowMs)

@@ -39,7 +39,7 @@ extension Issuer {
         async throws -> PrescriptionWarning?
     {
         let dose = try await records.open(row).parsed()
-        guard !["not-done", "entered-in-error"].contains(dose["status"]?.string),
+        guard dose.counts,
             let id = dose.reference("request")?.id(ofType: "MedicationRequest"),
             let order = try records.index.current(type: "MedicationRequest", fhirID: id),
             !order.deleted, try isActive(order), let source = try await source(order.record),
@@ -104,7 +104,7 @@ extension Issuer {
     private func mayQuote(_ alert: SafetyAlert, to writer: RecordReader) throws -> Bool {
         let sources = try alert.sources(in: records.index)
         return try sources.allSatisfy { try writer.judge($0, .read).decision.isPermitted }
-            && sources.allSatisfy { try writer.note(.opening, $0) }
+            && sources.allSatisfy { try writer.authorize(.opening, $0) }
     }
 
     /// Stores a preliminary DetectedIssue for each alert that has none.
@@ -125,8 +125,10 @@ extension Issuer {
                         alert.raised(atMs: ledger.nowMs), about: alert, of: source,
                         system: AlertOverride.raisedSystem))
             }
-            let written = try await BundleProcessor(records, WriteRequest(caller: caller))
-                .write(entries)
+            let written = try await BundleProcessor(
+                records, WriteRequest(caller: caller, reader: nil)
+            )
+            .write(entries)
             for (alert, outcome) in zip(new, written) { known[alert.text] = outcome.row }
         }
         return alerts.map { known[$0.text]?.reference ?? AlertOverride.type }

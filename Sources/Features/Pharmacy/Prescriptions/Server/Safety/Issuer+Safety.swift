@@ -17,7 +17,7 @@ extension Issuer.Source {
         if isDeceased { return "the patient has died" }
         return [
             "stopped": "the medicine was stopped", "completed": "the course is completed",
-            "entered-in-error": "it was entered in error",
+            RecordStatus.enteredInError: "it was entered in error",
         ][order.status]
     }
 }
@@ -27,16 +27,6 @@ extension Issuer {
     static let deceased = NodeError(
         .conflict, "the patient has died, so nothing can be prescribed",
         hint: "if the death was recorded in error, correct the patient's record first")
-
-    /// Whether a Patient, or any that is linked to it here, is recorded as dead. It opens no record
-    /// and does not depend on who asks.
-    func isDeceased(_ patient: Identifier) throws -> Bool {
-        let linked = try linkSources.flatMap { try $0.linked(to: patient) }.map(\.record)
-        let dead = SearchEntry("deceased", .token(system: nil, code: "true"))
-        return try ([patient] + linked).contains { record in
-            try records.index.ask { try $0.entries(record) }.contains(dead)
-        }
-    }
 
     /// The DetectedIssues by which practitioners have overridden a prescription's alerts.
     func overrides(of source: Source) async throws -> [FoundRecord] {
@@ -143,12 +133,7 @@ extension Issuer {
 
     /// The subject of a record, and those of the Patients that are linked to its Patient.
     func subjects(of found: FoundRecord) throws -> [Identifier] {
-        guard let subject = found.data.subject else { return [] }
-        let linked = try linkSources.filter(\.mayHaveLinks).flatMap { source in
-            try records.index.records(ofSubject: subject, type: "Patient")
-                .flatMap { try source.linked(to: $0.record) }
-        }
-        return try [subject] + linked.compactMap { try records.index.subject(of: $0.record) }
+        try found.data.subject.map(access.subjects(ofPersonWith:)) ?? []
     }
 
     func isPractitioner(_ person: Identifier) throws -> Bool {

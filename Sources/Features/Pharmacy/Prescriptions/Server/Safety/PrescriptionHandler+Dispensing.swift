@@ -77,7 +77,7 @@ extension PrescriptionHandler {
             }
             let override = AlertOverride(try await records.open(found.row).parsed())
             if report.alerts.contains(where: { $0.text == override.alert }),
-                try wider.note(.opening, found)
+                try wider.authorize(.opening, found)
             {
                 overrides.append(override)
             }

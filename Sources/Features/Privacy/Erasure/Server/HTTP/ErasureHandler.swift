@@ -32,7 +32,8 @@ struct ErasureHandler: RouteHandler {
         let parameters = try parameters
         // The scope omits writes that the ledger lacks, so none may be on its way there.
         if parameters.value("ground") != nil { try await node.outbox.requireSent() }
-        let rows = try await reader.lookup.erasureScope(try handlers.erasureTarget(parameters))
+        let rows = try await reader.lookup.personalErasureScope(
+            try handlers.erasureTarget(parameters))
         if let ground = parameters.value("ground") {
             try await ErasureRules(records).requireErasable(rows, ground: ground)
         }

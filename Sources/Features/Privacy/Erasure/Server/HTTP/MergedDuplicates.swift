@@ -4,7 +4,8 @@ import CairnKit
 ///
 /// A patient cannot name a duplicate's records, so the approval erases them beside the request.
 struct MergedDuplicates {
-    /// The records of the Patients that were merged into one whose whole record is to go.
+    /// The records of the Patients that were merged into one whose whole record is to go, and those
+    /// that were filed here under a copy of her Patient.
     private(set) var rows: [VersionRow] = []
     /// Why they must stay; `nil` if nothing stands in the way.
     private(set) var obstacle: NodeError?
@@ -23,13 +24,16 @@ struct MergedDuplicates {
                 && records.state.recordGuard(row.record).asked.isEmpty
         }
         var linked = try MergedDuplicates.linked(to: asked, node).filter(isUnclaimed)
-        guard !linked.isEmpty else { return }
         var survivors: [VersionRow] = []
         for patient in asked where patient.type == "Patient" {
+            guard try !node.access.linkedPatients(of: patient.record).isEmpty else { continue }
             let whole = try await reader.lookup.erasureScope(.subject(patient.fhirID))
             if try !whole.contains(where: isUnclaimed) { survivors.append(patient) }
         }
         var found: Set<VersionRow> = []
+        for patient in survivors {
+            found.formUnion(try await reader.lookup.erasureScope(underCopiesOf: patient))
+        }
         while let survivor = survivors.popLast() {
             for patient in linked {
                 let resource = try await records.open(patient).parsed()
@@ -54,15 +58,11 @@ struct MergedDuplicates {
 
     /// This member's Patients that are linked to those among some records.
     private static func linked(to rows: [VersionRow], _ node: CairnNode) throws -> [VersionRow] {
-        var found: Set<Identifier> = []
-        for source in node.services.all((any PatientLinkSource).self) {
-            for row in rows where row.type == "Patient" {
-                let local = try source.linked(to: row.record).filter {
-                    $0.member == node.identity.member
-                }
-                found.formUnion(local.map(\.record))
+        let found = try Set(
+            rows.filter { $0.type == "Patient" }.flatMap {
+                try node.access.linkedPatients(of: $0.record)
             }
-        }
+            .filter { $0.member == node.identity.member }.map(\.record))
         return try found.sorted().compactMap { try node.records.index.current(record: $0) }
     }
 }
