@@ -84,15 +84,14 @@ package struct RecordReader: Sendable {
         return reader
     }
 
-    /// Whether a record of this type could be hidden from the caller. It never depends on whether
-    /// one is.
+    /// Whether a record of this type could be hidden from the caller by a role, a scope or the
+    /// member's policy. Objections do not count, since they must leave no trace.
     package func mayLack(_ type: String) -> Bool {
         rolesHide(type) || withheldCopies != nil || request.caller.scope != nil
             || !request.unseen.isEmpty
             || caller.isStaff
                 && (environment.needsRelationship || !environment.restricted.isEmpty
-                    || access.rules.mayForbid
-                    || access.shares.mayHaveCopies || isLimitedByRole)
+                    || isLimitedByRole)
     }
 
     // MARK: Collaborators

@@ -111,6 +111,6 @@ extension RecordReader {
     /// What to say in place of an empty list. It has a caveat only if something could be missing.
     package func nothing(of type: String) -> String {
         mayLack(type)
-            ? localized("None in the records that you can read.") : localized("None recorded.")
+            ? localized("None in the records that you can read.") : localized("None to show.")
     }
 }

@@ -1,7 +1,7 @@
 import FHIR
 package import SearchIndex
 
-/// An internal index entry on current medications and advance directives. They are few among many
+/// An internal index entry on active medications and advance directives. They are few among many
 /// records, and emergency care needs them first.
 package enum EssentialMark {
     private static let parameter = "cairn-essential"
@@ -17,7 +17,7 @@ package enum EssentialMark {
     private static func isMeant(_ resource: JSONView) -> Bool {
         switch resource["resourceType"]?.string {
         case "MedicationRequest"?, "MedicationStatement"?:
-            return RecordStatus.openOrder.contains(resource["status"]?.string ?? "")
+            return resource["status"]?.string == "active"
         case "Consent"?:
             // An advance directive, by FHIR's scope of consents.
             return resource.codes("scope").contains("adr")

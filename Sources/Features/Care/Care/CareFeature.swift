@@ -110,7 +110,9 @@ extension CareFeature: PageContributor {
         case .patientActions:
             return nil
         case .patient(let patient):
-            return try await PatientSections(care: handler()).plannedCare(.init(patient))
+            let care = try handler()
+            return try await PatientSections(care: care).plannedCare(
+                .init(patient, for: care.reader))
         case .record(let stored, _):
             return try await PatientSections(care: handler()).panel(.init(stored))
         }
@@ -121,7 +123,7 @@ extension CareFeature: ChartContributor {
     package static func actions(for patient: StoredVersion, _ context: RouteContext) async throws
         -> [PatientAction]
     {
-        try await PatientSections(context).actions(.init(patient))
+        try await PatientSections(context).actions(.init(patient, for: context.reader))
     }
 
     package static func layout(for patient: StoredVersion, _ context: RouteContext) async throws
@@ -130,7 +132,7 @@ extension CareFeature: ChartContributor {
         let care = try CareReader(context)
         var all = ChartLayout()
         for area in areas {
-            let layout = try await area.layout(for: .init(patient), care)
+            let layout = try await area.layout(for: .init(patient, for: care.reader), care)
             all.tabs += layout.tabs
             all.sidePanels += layout.sidePanels
             all.alerts += layout.alerts

@@ -193,7 +193,8 @@ import Testing
                     "Clinical entries are not shown to your role."))
             #expect(!chart.shows("555-0199") && !chart.shows("h-problems"))
             #expect(!chart.shows("Allergies"))
-            #expect(try await clinic.nurse.get("/patients/c").shows("h-problems"))
+            let clinical = try await clinic.nurse.get("/patients/c")
+            #expect(clinical.shows("h-allergies") && !clinical.shows("h-problems"))
         }
     }
 
@@ -225,7 +226,7 @@ import Testing
             let result = try await doctor.get("/patients/41/records/Observation/o").json["terms"]
             #expect(result?["|R"]?.string == "Resistant")
             #expect(result?["|X9"]?.string == "unnamed code X9")
-            #expect(try await doctor.get("/patients/41").shows("Positive, resistant"))
+            #expect(try await doctor.get("/patients/41").shows("Resistant"))
             for page in ["/patients/41", "/patients/41/timeline"] {
                 let text = try await doctor.page(page)
                 #expect(text.contains("Outpatient visit") && text.contains("in progress"))

@@ -70,10 +70,10 @@ private final class Chart {
         let report = "ORU^R01; OBR|1|P1|F1|K @7=202603010600"
         let first = "\(report) @25=F; OBX|1|NM|K||6.9|mmol/L @11=F"
         try await begin(first)
-        #expect(try await page().contains("6.9 mmol"))
+        #expect(try await page().contains("6.9<"))
         try await send("ORU^R01; OBR|1|P1||K @25=X")
         #expect(try await values("Observation") == ["cancelled"])
-        #expect(try await !page().contains("6.9 mmol"))
+        #expect(try await !page().contains("6.9<"))
         #expect(try await !page("/timeline").contains("6.9"))
         #expect(
             try await doctor.find("Observation/$lastn?patient=\(try await id())&code=K").isEmpty)
@@ -100,9 +100,9 @@ private final class Chart {
             "RDE^O11" + order, "RDE^O11; ORC|DC|1^EHR", "RDE^O11 @3=PHARMACY" + order,
             "RDE^O11; ORC|OK|1^EHR|||IP", "RDE^O11 @3=PHARMACY; ORC|SC|1^EHR|||IP")
         #expect(try await values("MedicationRequest") == ["stopped"])
-        #expect(try await page().contains("stopped"))
+        #expect(try await page("/timeline").contains("stopped"))
         try await send("RDE^O11" + order + "; TQ1|1||QD @8=20200105")
-        #expect(try await page().contains("ended 5 January 2020"))
+        #expect(try await page("/timeline").contains("ended 5 January 2020"))
         try await edit("MedicationRequest", from: "active", to: "stopped")
         try await send("RDE^O11" + order)
         #expect(try await values("MedicationRequest") == ["stopped"])

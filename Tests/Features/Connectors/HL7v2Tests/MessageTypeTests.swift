@@ -200,7 +200,7 @@ private struct Ward {
         #expect(try await label("DocumentReference?event=P") == ["hiv"])
         #expect(try await values("DocumentReference").count == 3)
         let page = try await doctor.page(
-            "/patients/\(try await values("Patient", "id")[0])")
+            "/patients/\(try await values("Patient", "id")[0])/timeline")
         #expect(page.contains("stored only as a document") && page.contains("not mapped: NTE"))
     }
 }

@@ -63,7 +63,7 @@ import Testing
                     + #""subject":{"reference":"Patient/right"},"valueString":"Morganella""#)
             let chart = try await relay.first.page("/patients/right")
             #expect(
-                chart.contains("AMP (Morganella)") && chart.contains("2, susceptible,")
+                chart.contains("AMP (Morganella)") && chart.contains("Susceptible")
                     && !chart.contains("Proteus"))
             try await expectEarlierCulturesNamed(relay.first)
         }

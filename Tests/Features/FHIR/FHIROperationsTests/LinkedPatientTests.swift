@@ -266,7 +266,7 @@ struct LinkedPatientTests {
         }
     }
 
-    @Test func anObjectionSurvivesAMergeAndAConsentDoesNotSpread() async throws {
+    @Test func anObjectionAndAnAccountFollowAMergeAndItsUndoing() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let desk = network[0]
             let maren = try await desk.enrol(.patient)
@@ -296,8 +296,9 @@ struct LinkedPatientTests {
             #expect(try await barred.get("/fhir/Observation/new").status == 404)
             #expect(try await limited.ids(all) == ["new", "old"])
             #expect(try await limited.ids("Patient") == ["kept"])
-            #expect(try await maren.ids("Observation") == ["old"])
+            #expect(try await maren.ids("Observation") == ["new", "old", "private"])
             try await desk.register("duplicate", as: maren)
+            #expect(try await maren.ids("Observation") == ["old"])
             #expect(try await barred.ids(all) == ["new", "private"])
         }
     }

@@ -87,7 +87,9 @@ import Testing
                 ("Diabetes insipidus", "E23.2", nil), ("Diabetes", "E11.9", nil),
                 ("Fracture of left radius", "S52.501A", "right radius"),
                 ("Type 1 diabetes", "E11.9", "Type 2"), ("Lung cancer", "C50.9", "breast"),
-                ("Fracture", "S52.501Z", "not a code of"), ("Right wrist fracture", "s52501a", nil),
+                ("Fracture", "S52.501Z", "not a code of"),
+                ("Right wrist fracture", "s52501a", "Radius fracture is already on"),
+                ("Diabetes", "E11.9", "Diabetes is already on"),
                 ("Celiac disease", "", nil), ("Feels odd", "", nil),
             ])
         var values = [
@@ -101,7 +103,7 @@ import Testing
         }
         #expect(
             saved.sorted() == [
-                "", "E11.9", "E23.2", "J45", "J45.9", "K90.0", "R07.9", "S52.501A", "S52.501A",
+                "", "E11.9", "E23.2", "J45", "J45.9", "K90.0", "R07.9", "S52.501A",
             ])
     }
 

@@ -301,8 +301,7 @@ import Testing
                     one.members.replacing("WHO", with: #"{"reference":"Patient/41"}"#).replacing(
                         "WHAT", with: #"{"text":"zq\#(number)"}"#))
             }
-            let chart = try await stage.doctor.page("/patients/41").components(
-                separatedBy: "h-new")[0]
+            let chart = try await stage.doctor.page("/patients/41")
             let views = try await [
                 chart, stage.doctor.page("/fhir/Patient/41/$summary"),
                 stage.doctor.prescribingPanel("41"), stage.patient.page("/patients/41/summary"),

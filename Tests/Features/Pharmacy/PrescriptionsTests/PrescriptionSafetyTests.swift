@@ -272,7 +272,7 @@ extension PrescriptionStage {
         _ = try await net[1].share(patient: "7", with: net[0])
         _ = try await doctor.wait("/patients/7?write=medicine", for: "nothing can be prescribed")
         expect(try await pharmacists[1].post("/pharmacy", form: ["token": token]), "has died")
-        expect(try await doctor.get("/prescriptions/\(id)"), "Cancelled: the patient has died")
+        expect(try await doctor.get("/prescriptions/\(id)"), "On hold", "has died")
 
         let unasked = try PrescriptionToken(text: await self.token(sign("/prescribe/42")))
         try await net[0].put("Patient", "42", #","deceasedDateTime":"2020""#)

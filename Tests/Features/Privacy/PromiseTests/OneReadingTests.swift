@@ -44,6 +44,7 @@ import Testing
                 try await compareCounts(stage)
                 try await expectRulesToFollow(stage)
                 try await expectDeathToFollow(stage)
+                try await expectNothingToOutlastAMerge(stage)
             }
         }
     }
@@ -94,12 +95,17 @@ import Testing
                 .replacing(/<details>.*?<\/details>/.dotMatchesNewlines(), with: "")
             #expect(all.subtracting(twin.facts(in: shown)) == [], "\(path)")
         }
+        #expect(
+            try await stage.doctor.get("/fhir/Patient/\(twin.id)/$summary").shows("<td>Positive"))
         let orders = all.filter { twin.history[$0].type == "MedicationRequest" }
         #expect(twin.facts(in: try await stage.pharmacist.page("/pharmacy")) == orders)
 
         try await TwinStage.post(
             [TwinStage.entry(Twin.prohibition, twin.marker(0), twin.id)], as: stage.doctor)
-        for path in ["/patients/\(twin.id)", "/care/visits/\(twin.visit)/summary"] {
+        for path in [
+            "/patients/\(twin.id)", "/care/visits/\(twin.visit)/summary",
+            "/fhir/Patient/\(twin.id)/$summary",
+        ] {
             #expect(try await stage.doctor.get(path).shows("Do not give: Warfarin"), "\(path)")
         }
         let check = try await stage.doctor.post(
@@ -169,16 +175,8 @@ import Testing
             }
         }
         await waitUntilShared(true)
-        let consent =
-            #"{"resourceType":"Consent","patient":{"reference":"Patient/\#(twin.duplicate)"},"#
-            + #""provision":{"type":"deny","purpose":[{"code":"TREAT"}]}}"#
-        let prepared = try await twin.account.post("/api/v1/consents", json: consent)
-        #expect(prepared.status < 300, "\(prepared.text)")
-        guard let bytes = try prepared.json.at("command").flatMap(Hex.decode) else { return }
-        var command = WireBasisCommand()
-        command.open = try Wire.decode(
-            WireOpenBasis.self, from: bytes, what: "command", limitBytes: WireLimit.intentBytes)
-        let id = try await twin.account.stamp("basis", Wire.encode(command))
+        let id = try await twin.account.sign(
+            #""type":"deny","purpose":[{"code":"TREAT"}]"#, about: twin.duplicate)
         await waitUntilShared(false)
         let listed = try await twin.account.get("/api/v1/consents?subject=\(twin.id)")
         #expect(listed.shows("\(id)"))
@@ -189,12 +187,52 @@ import Testing
         await waitUntilShared(true)
     }
 
+    /// What she signs while she is wrongly merged into somebody else stays hers.
+    private func expectNothingToOutlastAMerge(_ stage: TwinStage) async throws {
+        let twin = stage[.restated]
+        let researcher = try await stage.hospital.enrol(.researcher)
+        try await stage.hospital.put("Patient", "stranger", #","gender":"female""#)
+        try await stage.decide("merge", twin.id, "stranger")
+        func rule(_ type: String, _ role: String) -> String {
+            #""type":"\#(type)","actor":[{"role":{"text":"recipient"},"reference":"#
+                + #"{"identifier":{"system":"urn:cairn:role","value":"\#(role)"}}}]"#
+        }
+        try await twin.account.sign(rule("deny", "nurse"), about: "stranger")
+        try await twin.account.sign(
+            rule("permit", "researcher") + #","purpose":[{"code":"HRESCH"}]"#, about: "stranger")
+        func readers(of id: String) async throws -> [Bool] {
+            var reads = [Bool]()
+            for person in [twin.account, stage.nurse, researcher] {
+                reads.append(try await person.get("/fhir/Patient/\(id)").status == 200)
+            }
+            return reads
+        }
+        for id in [twin.id, "stranger"] {
+            #expect(try await readers(of: id) == [true, false, true], "\(id)")
+        }
+        let refused = try await stage.clerk.post(
+            "/api/v1/patient-links",
+            json: #"{"action":"merge","patient":"\#(stage[.buried].id)","other":"stranger"}"#)
+        #expect(refused.status == 403)
+        try await stage.decide("unlink", twin.id, "stranger")
+        #expect(try await readers(of: twin.id) == [true, false, false])
+        #expect(try await readers(of: "stranger") == [false, true, false])
+        try await stage.network.restart(stage.hospital)
+        #expect(try await readers(of: "stranger") == [false, true, false])
+    }
+
     /// A death that another of her Patients records counts everywhere, and ends nothing for good.
     private func expectDeathToFollow(_ stage: TwinStage) async throws {
         let twin = stage[.none]
-        let order = try #require(
-            try await stage.doctor.find("MedicationRequest?patient=\(twin.id)&status=active")
-                .first { $0["doNotPerform"] == nil }?.at("id"))
+        // The check takes the markers for one substance, to which she is allergic.
+        let order = "paracetamol"
+        let written = try await stage.doctor.put(
+            "/fhir/MedicationRequest/\(order)",
+            json: #"{"resourceType":"MedicationRequest","id":"\#(order)","status":"active","#
+                + #""intent":"order","subject":{"reference":"Patient/\#(twin.id)"},"#
+                + #""medicationCodeableConcept":{"text":"Paracetamol 500 mg"},"#
+                + #""dispenseRequest":{"quantity":{"value":30}}}"#)
+        try #require(written.status == 201, "\(written.text)")
         func state(_ route: String = "status") async throws -> String? {
             try await stage.doctor.post(
                 "/api/v1/prescriptions/\(route)", json: #"{"prescription":"\#(order)"}"#
@@ -229,5 +267,22 @@ import Testing
 extension TestMember {
     fileprivate func record(ofPatient id: String) async throws -> Identifier {
         try #require(try node.records.index.current(type: "Patient", fhirID: id)).record
+    }
+}
+
+extension TestPerson {
+    /// Signs a consent or an objection with these elements of its provision.
+    @discardableResult
+    fileprivate func sign(_ provision: String, about patient: String) async throws -> Digest {
+        let prepared = try await post(
+            "/api/v1/consents",
+            json: #"{"resourceType":"Consent","patient":{"reference":"Patient/\#(patient)"},"#
+                + #""provision":{\#(provision)}}"#)
+        let bytes = try #require(
+            try prepared.json.at("command").flatMap(Hex.decode), "\(prepared.text)")
+        var command = WireBasisCommand()
+        command.open = try Wire.decode(
+            WireOpenBasis.self, from: bytes, what: "command", limitBytes: WireLimit.intentBytes)
+        return try await stamp("basis", Wire.encode(command))
     }
 }

@@ -24,7 +24,7 @@ struct Twin {
     struct Fact {
         let type: String
         /// Its elements, in which `NAME` stands for the marker.
-        let elements: String
+        var elements: String
         /// Whether it may be another member's. Orders and visits show where they are carried out.
         var isPortable = true
     }

@@ -66,21 +66,26 @@ struct TwinStage {
     private func store(_ twin: Twin, _ random: inout SeededGenerator) async throws {
         var here = [String]()
         var there = [String]()
-        let facts = twin.history + (twin.change == .voided ? Twin.untrue : [])
-        for (place, fact) in facts.enumerated() {
-            let isSplit = twin.change == .merged || twin.change == .shared && fact.isPortable
-            // The result and the coded problem always move, since counts look at them.
-            let moves = isSplit && ([0, 3].contains(place) || Bool.random(using: &random))
-            let entry = Self.entry(fact, twin.marker(place), moves ? twin.duplicate : twin.id)
-            if moves, twin.change == .shared { there.append(entry) } else { here.append(entry) }
-        }
-        try await Self.post(here.shuffled(using: &random), as: doctor)
-        if !there.isEmpty { try await Self.post(there, as: clinic.administrator) }
         let patient = twin.change == .merged ? twin.duplicate : twin.id
         try await hospital.put(
             "Encounter", twin.visit,
             #","status":"in-progress","class":{"code":"IMP"},"period":{"start":"2024-03-01"},"#
                 + #""subject":{"reference":"Patient/\#(patient)"}"#)
+        let facts = twin.history + (twin.change == .voided ? Twin.untrue : [])
+        for (place, fact) in facts.enumerated() {
+            let isSplit = twin.change == .merged || twin.change == .shared && fact.isPortable
+            // The result and the coded problem always move, since counts look at them.
+            let moves = isSplit && ([0, 3].contains(place) || Bool.random(using: &random))
+            var fact = fact
+            // So that the visit's printout takes part.
+            if !fact.isPortable || place >= twin.history.count, fact.type != "MedicationStatement" {
+                fact.elements += #","encounter":{"reference":"Encounter/\#(twin.visit)"}"#
+            }
+            let entry = Self.entry(fact, twin.marker(place), moves ? twin.duplicate : twin.id)
+            if moves, twin.change == .shared { there.append(entry) } else { here.append(entry) }
+        }
+        try await Self.post(here.shuffled(using: &random), as: doctor)
+        if !there.isEmpty { try await Self.post(there, as: clinic.administrator) }
         for _ in 0..<(twin.change == .buried ? Soak.times(1, long: 5) : 0) {
             let entry = Self.entry(Twin.unrelated, twin.marker(0), twin.id)
             try await Self.post(Array(repeating: entry, count: 600), as: doctor)

@@ -234,7 +234,8 @@ import Testing
         (#"{"epsilon":0}"#, "epsilon"), (#"{"by":["name"]}"#, "unknown breakdown"),
         (#"{"by":["gender,age,race,ethnicity,sdoh"]}"#, "5000 groups"),
         (#"{"measure":"1-1"}"#, "needs a range"), (#"{"measure":"4548-4","bins":0}"#, "bins"),
-        (#"{"measure":"1-1","min":3,"max":3}"#, "lower to a higher"),
+        (#"{"measure":"1-1","min":3,"max":3,"unit":"1"}"#, "lower to a higher"),
+        (#"{"measure":"1-1","min":3,"max":4}"#, "needs a unit"),
     ])
     func badQueriesAreRefusedWithTheirCause(json: String, words: String) {
         let error = #expect(throws: NodeError.self) {

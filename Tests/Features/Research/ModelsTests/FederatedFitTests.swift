@@ -99,7 +99,7 @@ import Testing
             (#"{"outcome":"4548-4","covariate":["age"]}"#, 400, "unknown field"),
             (#"{"outcome":"4548-4","covariates":"age"}"#, 400, "wrong type for covariates"),
             (#"{"outcome":"1-1","covariates":["age"]}"#, 400, "known range"),
-            (#"{"outcome":"1-1@5..5","covariates":["age"]}"#, 400, "lower to a higher"),
+            (#"{"outcome":"1-1@5..5 1","covariates":["age"]}"#, 400, "lower to a higher"),
             (#"{"outcome":"4548-4","covariates":["age","A=age"]}"#, 400, "twice"),
             (#"{"outcome":"4548-4","covariates":["age"],"family":"logistic"}"#, 400, "yes/no"),
             (#"{"outcome":"4548-4","covariates":["age"],"epsilon":1e300}"#, 400, "epsilon"),

@@ -118,7 +118,9 @@ struct Chart {
 
     init(_ handler: CareReader, patient id: String) async throws {
         self.handler = handler
-        patient = try await handler.read("Patient", id)
+        let named = try await handler.read("Patient", id)
+        // A stay or an appointment may still name a merged duplicate.
+        patient = named.isCopy ? named : try await handler.localPatient(for: named) ?? named
         // A copy is destroyed when its share ends, and would leave the entries without a patient.
         guard !patient.isCopy else {
             throw NodeError(

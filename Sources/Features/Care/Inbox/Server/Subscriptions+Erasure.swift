@@ -77,7 +77,7 @@ extension Subscriptions {
     }
 
     private func subjects(of person: Identifier) throws -> [Identifier] {
-        try access.records.patients(ofPerson: person).compactMap {
+        try access.records.resources("Patient", ofPerson: person).compactMap {
             try access.records.index.subject(of: $0.record)
         }
     }

@@ -1,4 +1,5 @@
 import CairnKit
+import Consent
 import Terminology
 
 /// A Task that asks a patient to fill in a questionnaire.
@@ -65,13 +66,12 @@ extension QuestionnaireHandler {
         let patient = try await patient(call.resourceID(0))
         let form = try await questionnaire(call.resourceID(1), reader)
         let id = patient.row.fhirID
-        let json = try patient.parsed()
         guard try !node.access.isDeceased(patient.row.record) else {
             throw NodeError(.conflict, "this patient has died", hint: "check the patient")
         }
         let accounts = [("patient", id), ("identifier", Records.personSystem + "|")]
         guard
-            try json.identifiers.contains(where: { $0.system == Records.personSystem })
+            try !records.accounts(of: patient.row).isEmpty
                 || !QuestionnaireHandler.own("RelatedPerson", accounts, atMost: 1, reader).isEmpty
         else {
             throw NodeError(

@@ -27,10 +27,10 @@ extension MedicationProfile {
         }
         let person = try reader.combined(patient.row.record)
         let linked = person.patients.filter { $0.row.record != patient.row.record }
-        try readDemographics([patient] + (try await open(linked, reader)))
-        if death == nil, try reader.access.isDeceased(patient.row.record) {
+        if try reader.access.isDeceased(patient.row.record) {
             note(.undated, in: patient.row.record)
         }
+        try readDemographics([patient] + (try await open(linked, reader)))
         for stored in try await open(try reader.list("AllergyIntolerance", of: person), reader) {
             let json = try stored.parsed()
             if ClinicalState.isCurrent(allergy: json) { allergies.append(try entry(stored, json)) }
@@ -70,6 +70,10 @@ extension MedicationProfile {
         finished.removeAll { [nowMs] in $0.endMs <= nowMs - Self.longLingerMs }
         gaps += list.unread.map(Self.unreadable)
         try await readWeight(patient, reader)
+        try noteGaps(reader)
+    }
+
+    private mutating func noteGaps(_ reader: RecordReader) throws {
         for (type, subject) in Self.subjects {
             if reader.rolesHide(type) {
                 gaps.append("\(subject): your role may not read them.")
@@ -79,7 +83,6 @@ extension MedicationProfile {
                 gaps.append("\(subject): this application may not read all of them.")
             }
         }
-
         if reader.withheldCopies != nil {
             gaps.append("Other members' records are unavailable.")
         } else if reader.access.copiesMayBeStale {
@@ -109,7 +112,7 @@ extension MedicationProfile {
     private mutating func readDemographics(_ patients: [StoredVersion]) throws {
         for stored in patients {
             let json = try stored.parsed()
-            if let recorded = Death(of: json), death == nil || recorded.day != nil {
+            if let recorded = Death(of: json), recorded.day != nil {
                 note(recorded, in: stored.row.record)
             }
             readAge(born: json["birthDate"]?.string)

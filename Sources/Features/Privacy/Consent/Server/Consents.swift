@@ -37,22 +37,22 @@ package final class Consents: Sendable {
         var patients: [Digest: Identifier] = [:]
         /// The consents and objections that somebody else ended, by their original signer.
         var ended: [Identifier: Set<Digest>] = [:]
-        /// The access that other members granted to this member's staff, by share.
-        var others: [Digest: AccessRule] = [:]
     }
     private let known = Mutex(State())
     private let objectionChanged = Atomic(false)
-    /// Most cached rules of shares, some 200 bytes each.
-    private static let othersMax = 4_096
+    /// The access that other members granted to this member's staff, by share.
+    let copyRules = Mutex<[Digest: AccessRule]>([:])
+    let merges: MergedConsents
 
     init(_ context: NodeContext) {
         records = context.records
         rules = context.access.rules
         shares = context.access.shares
         clock = context.clock
+        merges = MergedConsents(records)
     }
 
-    private var member: Identifier { records.committer.member }
+    var member: Identifier { records.committer.member }
     package var keystore: Keystore { records.vault.keystore }
 
     /// Stores the terms of a consent or an objection, and returns the command to sign.
@@ -64,8 +64,9 @@ package final class Consents: Sendable {
     package func prepare(
         _ draft: ConsentDraft, of subject: String, by person: Identifier
     ) async throws -> Prepared {
-        let (speaker, _) = try await speaker(person, for: subject)
-        return try prepare(draft, of: subject, by: person, speaker)
+        let (speaker, row) = try await speaker(person, for: subject)
+        let holder = try merges.holder(of: draft, about: row, by: person)
+        return try prepare(draft, of: holder == row ? subject : holder.fhirID, by: person, speaker)
     }
 
     /// - Parameter statute: the statute of a legal duty, for which nobody acts for the patient.
@@ -145,6 +146,7 @@ package final class Consents: Sendable {
         let patients = try [patient] + records.index.merged(with: patient).map(\.row)
         return try patients.flatMap { given(about: $0.record) }.compactMap { id in
             guard let basis = try records.state.basis(id), !basis.isOver(atMs: clock()),
+                !merges.hasLapsed(id),
                 Capacity.patient.kinds.map(\.rawValue).contains(basis.opened.kind),
                 let terms = try keystore.shareTerms(basis.opened.terms),
                 try Identifier(basis.opener) == person
@@ -235,7 +237,14 @@ package final class Consents: Sendable {
     package func note(_ blocks: [ExecutedBlock]) throws {
         for outcome in blocks.flatMap(\.outcomes) where outcome.refusal == nil {
             if let id = try ShareTable.changed(outcome.transaction) { try note(changed: id) }
+            try lapse(merges.lapsing(after: outcome.transaction.intent))
         }
+    }
+
+    private func lapse(_ consents: [Digest]) throws {
+        guard !consents.isEmpty else { return }
+        try rules.void(consents)
+        objectionChanged.store(true, ordering: .releasing)
     }
 
     /// Puts a basis into force, or takes it out.
@@ -308,6 +317,7 @@ package final class Consents: Sendable {
             known.own[patient, default: []].append(id)
             if basis.opened.kind == AccessRule.Kind.duty.rawValue { known.duties.append(id) }
         }
+        try lapse(merges.watch(id, basis, about: patient))
         if basis.opened.capacity == Capacity.guardian.rawValue,
             let subject = try records.index.subject(of: patient)
         {
@@ -347,55 +357,5 @@ package final class Consents: Sendable {
         guard !isNeeded else { return }
         shares.need(basis.opened.terms, false)
         if let terms = Digest(basis.opened.terms) { try keystore.forgetTerms(terms) }
-    }
-
-    /// The rules by which another member lets this one's staff access a copy: that of the share
-    /// which brought it, and those of the same patient's other current consents and legal duties.
-    package func rules(
-        of data: AccessedData, under id: Digest, _ share: WireShareState
-    ) throws -> [AccessRule] {
-        var own = try rule(id, share).ofWhatCame
-        // The patient objects to this member.
-        if shares.isWithheld(id) { own.untilMs = 1 }
-        let now = clock()
-        guard let subject = data.subject, !share.isOver(atMs: now) else { return [own] }
-        let others = shares.bases(about: subject).filter { other, basis in
-            other != id && basis.custodian == share.custodian && !basis.isOver(atMs: now)
-                && !shares.isWithheld(other)
-        }
-        let permits = try [own] + others.map { try rule($0.id, $0.share) }
-        return permits + shares.objections(beside: permits, atMs: now)
-    }
-
-    private func rule(_ id: Digest, _ share: WireShareState) throws -> AccessRule {
-        var rule = try known.withLock { $0.others[id] } ?? read(id, share)
-        rule.untilMs = share.endedBy.isEmpty ? share.untilMs : 1
-        return rule
-    }
-
-    private func read(_ id: Digest, _ share: WireShareState) throws -> AccessRule {
-        let rule: AccessRule
-        if let basis = try records.state.basis(id) {
-            guard let terms = try keystore.shareTerms(share.terms),
-                let found = AccessRule(id, basis.opened, terms)
-                // Terms that this release does not understand permit nothing to anybody.
-            else { return AccessRule(.consent, source: id, AccessRule.Provision(.people([]))) }
-            rule = found
-        } else if share.isByEmergency, let person = Identifier(share.opener) {
-            rule = AccessRule(emergency: id, by: person, untilMs: share.untilMs)
-        } else {
-            var provision = AccessRule.Provision(.staff(of: member))
-            provision.purposes = share.purposes
-            var shared = AccessRule(.share, source: id, provision)
-            // Until its terms arrive, the share covers only the copies that it brought.
-            guard let terms = try keystore.shareTerms(share.terms) else { return shared }
-            shared.records = terms.records.compactMap { Identifier($0) }
-            rule = shared
-        }
-        known.withLock { known in
-            if known.others.count >= Consents.othersMax { known.others.removeAll() }
-            known.others[id] = rule
-        }
-        return rule
     }
 }

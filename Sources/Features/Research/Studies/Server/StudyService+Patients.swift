@@ -74,11 +74,11 @@ extension StudyService {
         guard !answer.isAboutTrial else { return [] }
         return Set(
             try subjects.filter { subject in
-                let entry = try self.answer(of: subject, study?.id)
+                let entry = try self.answer(of: [subject], study?.id)
                 guard entry?.isRecorded == true, answer == .yes, study != nil else {
                     return entry?.isRecorded == false
                 }
-                let general = try self.answer(of: subject, nil)
+                let general = try self.answer(of: [subject], nil)
                 return PatientAnswer.resolve(general: general, specific: entry) == false
             })
     }
@@ -132,16 +132,21 @@ extension StudyService {
         return try state.overlay.value(key, as: WireResearchChoiceState.self)
     }
 
-    private func answer(of subject: Identifier, _ study: Identifier?) throws -> PatientAnswer? {
-        let key = StateKey.choice(try ResearchToken.choice(subject, study), of: member)
-        return try state.overlay.value(key, as: WireResearchChoiceState.self).map(
-            PatientAnswer.init)
+    /// The answer of any of a person's merged Patients. A refusal comes first.
+    private func answer(of subjects: [Identifier], _ study: Identifier?) throws -> PatientAnswer? {
+        let answers = try subjects.compactMap { subject in
+            let key = StateKey.choice(try ResearchToken.choice(subject, study), of: member)
+            return try state.overlay.value(key, as: WireResearchChoiceState.self).map(
+                PatientAnswer.init)
+        }
+        return answers.first { !$0.isIn } ?? answers.first
     }
 
     private func objections(of patient: ResearchPatient) throws -> [ResearchObjection] {
-        try access.consents.given(about: patient.row.record).compactMap { id in
-            try state.basis(id).flatMap { try ResearchObjection(id, $0, access) }
-        }
+        try ([patient.row] + records.index.merged(with: patient.row).map(\.row))
+            .flatMap { access.consents.given(about: $0.record) }.compactMap { id in
+                try state.basis(id).flatMap { try ResearchObjection(id, $0, access) }
+            }
     }
 
     /// Refuses if a study could not use this Patient even with their consent.
@@ -159,7 +164,8 @@ extension StudyService {
         let subject = patient.subject
         let nowMs = nowMs
         let isOptOut = try state.overlay.research().isOptOut
-        let general = try answer(of: subject, nil)
+        let subjects = try [subject] + records.index.merged(with: subject)
+        let general = try answer(of: subjects, nil)
         let objections = try objections(of: patient)
         let used = try uses.uses(of: subject)
         // Only the roster follows links, and it is too slow to ask for every patient.
@@ -167,19 +173,19 @@ extension StudyService {
             .contains { $0.parameter == "link" }
         let lines = try all().compactMap { study -> ResearchStanding.Line? in
             guard let verdict = study.verdict(of: member) else { return nil }
-            let specific = try answer(of: subject, study.id)
+            let specific = try answer(of: subjects, study.id)
             let isOpen = verdict == .approved && !study.isOver
             var takesPart =
                 isOpen && patient.sensitivity.isPermitted(by: study.classes)
                 && PatientAnswer.resolve(general: general, specific: specific) ?? isOptOut
                 && !objections.contains { $0.holds(against: study, atMs: nowMs) }
-            if takesPart, isLinked {
-                takesPart = try roster.participants(of: study, atMs: nowMs).subjects
-                    .contains(subject)
+            if takesPart && isLinked || isOpen && subjects.count > 1 {
+                takesPart = try !roster.participants(of: study, atMs: nowMs).subjects.isDisjoint(
+                    with: subjects)
             }
             let line = ResearchStanding.Line(
                 study: study, answer: specific, takesPart: takesPart,
-                isEnrolled: try isEnrolled(subject, in: study),
+                isEnrolled: try subjects.contains { try isEnrolled($0, in: study) },
                 usesMs: used[study.id]?.map(\.atMs) ?? [])
             let isChosen = specific != nil && !study.isOver
             return isOpen || isChosen || line.isEnrolled || !line.usesMs.isEmpty ? line : nil
@@ -224,6 +230,8 @@ extension StudyService: IntentValidator {
         let wards = try records.index.wards(of: author, atMs: Int64(clamping: access.clock())).keys
         var allowed = Set<Identifier>()
         for subject in selves + wards where try await decides(author, for: subject) {
+            let named = try records.subjects(naming: author, mergedWith: subject)
+            guard choices.answer == .no || named.contains(subject) else { continue }
             allowed.formUnion(try tokens(subject, studies))
         }
         guard choices.tokens.allSatisfy({ Identifier($0).map(allowed.contains) ?? false }) else {
@@ -270,9 +278,11 @@ extension StudyService {
         else { throw try state.missing("Patient", text) }
         var signsFor: [Identifier] = []
         if reader.request.own.contains(subject), try await decides(caller.person, for: subject) {
-            let selves = try records.patients(ofPerson: caller.person).map(\.record)
+            let selves = try records.resources("Patient", ofPerson: caller.person).map(\.record)
                 .compactMap(records.index.subject(of:))
-            signsFor = selves.contains(subject) ? selves : [subject]
+            // Her choice holds for a merged Patient only for as long as the merge does.
+            let named = try records.subjects(naming: caller.person, mergedWith: subject)
+            signsFor = named.contains(where: selves.contains) ? selves : named
         } else if !caller.roles.contains(where: PatientChoices.recorders.contains) {
             throw NodeError(
                 .forbidden, "research choices are for the patient, or a guardian with no limit",

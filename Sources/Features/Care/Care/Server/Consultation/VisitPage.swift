@@ -79,7 +79,7 @@ struct VisitPage: CareHandler {
                 else { continue }
                 found.append(known)
             }
-            found.removeAll { $0.reading.mistake != nil || !ids.contains($0.patientID) }
+            found.removeAll { !$0.json.counts && !isProhibition($0) || !ids.contains($0.patientID) }
             if type == "DiagnosticReport" { found.removeAll { !$0.json.statesFinding } }
             if found.contains(where: \.isSensitive) { isSensitive = true }
             var lines = found.map { entry($0, list) }
@@ -117,6 +117,10 @@ struct VisitPage: CareHandler {
             essentials?.writeMissing(&html)
             sheet(&html)
         }
+    }
+
+    private func isProhibition(_ record: CareRecord) -> Bool {
+        record.json.isNegated && RecordStatus.openOrder.contains(record.reading.state ?? "")
     }
 
     private func nextSteps(for patient: CareRecord?, isSensitive: Bool, _ html: inout HTML) {

@@ -136,9 +136,23 @@ extension Chart {
     fileprivate func knownProblem(_ code: JSONObject?, _ values: FormValues) async throws
         -> JSONObject?
     {
-        guard let concept = try code?.parsed(),
-            let known = try await active("Condition").first(where: { $0.names(concept) })
-        else { return nil }
+        guard let concept = try code?.parsed() else { return nil }
+        let problems = try await active("Condition")
+        let codes = Set(concept.items("coding").compactMap { $0["code"]?.string })
+        func sharesCode(_ problem: CareRecord) -> Bool {
+            !codes.isDisjoint(with: problem.json.codes("code"))
+        }
+        let same = problems.first {
+            $0.names(concept) && (codes.isEmpty || $0.json.codes("code").isEmpty || sharesCode($0))
+        }
+        guard let known = same else {
+            // One code can stand for two problems, such as two fractures.
+            for similar in problems.filter(sharesCode).prefix(1) {
+                confirm([localized("\(similar.reading.shownTitle) is already on the problem list.")]
+                )
+            }
+            return nil
+        }
         let certainty = known.json["verificationStatus"]?.code ?? "confirmed"
         guard certainty != "confirmed", values["certainty"] == "confirmed" else {
             throw FormError(

@@ -12,7 +12,7 @@ struct BookingPage: CareHandler {
             words.allSatisfy(\.isWhitespace)
             ? nil : try await handlers.found(words, reader, orSimilar: true)
         var rows = [(path: String, patient: JSONView)]()
-        for patient in try found?.versions.map(CareRecord.init) ?? [] {
+        for patient in try found?.versions.map({ try CareRecord($0, for: reader) }) ?? [] {
             // Only this member's current record of a patient can be booked.
             let form = try await care.localPatient(for: patient).map {
                 EntryForm.appointment.path($0.id) + "?slot=" + SearchLinks.encoded(slot)

@@ -1,4 +1,5 @@
 import CairnKit
+import Consent
 import Portal
 
 /// Conversations, for their authors and for the clinicians who answer.
@@ -132,7 +133,7 @@ extension HomeHandler {
 
     /// The one account of a local Patient.
     func account(of patient: StoredVersion) throws -> Identifier? {
-        let people = try patient.parsed().identifiers.compactMap(\.person).filter {
+        let people = try records.accounts(of: patient.row).filter {
             try node.people.person($0)?.knownRoles.contains(.patient) == true
         }
         return patient.sidecar.origin == nil && people.count == 1 ? people[0] : nil

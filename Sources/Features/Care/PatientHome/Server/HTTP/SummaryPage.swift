@@ -6,9 +6,10 @@ extension HomeHandler {
     /// GET /patients/{id}/summary: the entries of `$summary`, to print.
     func summaryPage() async throws -> Response {
         let (account, patient) = try await patient()
-        let medicines = try await MedicationList(of: account.row.record, in: reader).current
+        let list = try await MedicationList(of: account.row.record, in: reader)
+        let medicines = list.current
         let sections = try await FHIROperationsFeature.summaryText(context)
-        let gaps = try await gaps(account, hasUnread: false)
+        let gaps = try await gaps(account, hasUnread: false) + list.prohibited.map(\.prohibition)
         return await page(localized("Health summary"), of: account, gaps: gaps, isPrinted: true) {
             html in
             html.paragraph(

@@ -40,7 +40,7 @@ extension OperationHandler {
         sources: (_ hasCopies: Bool) throws -> [Identifier?: String]
     ) async throws -> SummaryDocument {
         let person = try reader.combined(stored.row.record)
-        let (listed, conflicts) = try await sectionEntries(
+        let (listed, conflicts, prohibitions) = try await sectionEntries(
             of: person, reader, hasGaps: !gaps.isEmpty, only: only)
         var patient = try Record(stored)
         // An extract's entries are proved against what was stored.
@@ -80,6 +80,7 @@ extension OperationHandler {
             missing: gaps
                 + (isPartial ? ["The reader's role shows only part of the record."] : []))
         document.sources = try sources(records.contains { $0.custodian != nil })
+        document.prohibitions = prohibitions
         document.reportedStopped = try reportedStopped(records, reader, isExtract: only != nil)
         for (section, rows) in zip(SummarySection.all, listed) {
             document.add(
@@ -152,13 +153,14 @@ extension OperationHandler {
     /// "No known problems" in IPS and SNOMED CT.
     private static let noProblems: Set = ["no-known-problems", "160245001"]
 
-    /// The records of each of `SummarySection.all`, and the allergy statements that disagree.
+    /// The records of each of `SummarySection.all`, the allergy statements that disagree, and the
+    /// orders not to give a medicine.
     ///
     /// - Parameter hasGaps: whether other members' records may be missing.
     private static func sectionEntries(
         of person: CombinedPatient, _ reader: RecordReader, hasGaps: Bool,
         only: ((FoundRecord) throws -> Bool)?
-    ) async throws -> (rows: [[VersionRow]], conflicts: [[VersionRow]]) {
+    ) async throws -> (rows: [[VersionRow]], conflicts: [[VersionRow]], prohibitions: [String]) {
         let list = { (type: String) in
             try reader.list(type, of: person).filter { try only?($0) != false }
         }
@@ -169,6 +171,7 @@ extension OperationHandler {
         var denials: Set<VersionRow> = []
         var used: Set<String?> = []
         var medicines: Set<String?> = []
+        var prohibitions = [String]()
         let nowMs = Int64(clamping: reader.records.clock())
         let (dispenses, shown) = try await dispenses(of: person, reader, only: only)
         for type in Set(sections.flatMap(\.types)).sorted() {
@@ -182,6 +185,7 @@ extension OperationHandler {
                 if type.hasPrefix("Medication") {
                     let entry = try MedicationEntry(
                         stored, nowMs: nowMs, dispenses: dispenses[record.row.reference] ?? [])
+                    if entry.state == .prohibited { prohibitions.append(entry.prohibition + ".") }
                     guard
                         try SummarySection.lists(entry, beside: medicines)
                             || only != nil && stopsCopy(entry, reader.records)
@@ -222,7 +226,7 @@ extension OperationHandler {
             if rows[index].allSatisfy(denials.contains) { rows[index] = [] }
             if only != nil { rows[index].removeAll(where: denials.contains) }
         }
-        return (sections.indices.map { rows[$0] + latest[$0].latest(1) }, conflicts)
+        return (sections.indices.map { rows[$0] + latest[$0].latest(1) }, conflicts, prohibitions)
     }
 }
 

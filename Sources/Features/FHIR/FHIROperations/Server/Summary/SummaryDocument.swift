@@ -23,6 +23,9 @@ struct SummaryDocument {
     var sources: [Identifier?: String] = [:]
     /// Medicines that a clinician has reported as stopped.
     var reportedStopped: Set<Identifier> = []
+    /// A sentence for each order not to give a medicine. As an entry it would be read as one to
+    /// give it.
+    var prohibitions: [String] = []
     private var sections: [JSONObject] = []
     /// IPS 1.1 does not allow empty sections, so the Bundle then claims no profile.
     private var hasEmptySections = false
@@ -64,9 +67,10 @@ struct SummaryDocument {
                 organism: organisms[$0.row.reference])
         }
         let cells = items.map { SummaryNarrative.cells(of: $0) { byReference[$0]?.resource } }
+        let warnings = section.types.contains("MedicationRequest") ? prohibitions : []
         var text = SummaryNarrative.table(
             cells, hasSources: items.contains { $0.source != nil },
-            notes: missing + (isLimited ? [Self.withheld] : []))
+            notes: warnings + missing + (isLimited ? [Self.withheld] : []))
         var reason: JSONObject?
         if listed.isEmpty, isLimited {
             text = SummaryNarrative.paragraph(Self.withheld)
@@ -76,7 +80,8 @@ struct SummaryDocument {
             guard let absence = section.absence else { return }
             let gap = missing.isEmpty ? nil : "Unavailable. " + missing.joined(separator: " ")
             entries = [compose(statement(of: absence, gap: gap))]
-            text = SummaryNarrative.paragraph(gap ?? absence.display)
+            text = SummaryNarrative.paragraph(
+                (warnings + [gap ?? absence.display]).joined(separator: " "))
         }
         tables.append((section.title, zip(cells, items).map { ($0, $1.resource) }))
         sections.append(

@@ -78,6 +78,7 @@ enum SummaryNarrative {
     private static func details(of item: Item) -> [String] {
         let resource = item.resource
         var parts = [words(resource.choiceValue?.value), words(resource["conclusion"])]
+        parts += resource.items("conclusionCode").map { words($0) }
         for component in resource.items("component") {
             let value = words(component.choiceValue?.value)
             parts.append(value.map { "\(words(component["code"]) ?? ""): \($0)" })

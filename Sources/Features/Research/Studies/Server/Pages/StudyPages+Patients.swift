@@ -19,7 +19,9 @@ extension StudyHandler {
         var rows = Array(selves.prefix(1))
         rows += try service.access.own(caller).keys.sorted()
             .flatMap { try records.index.records(ofSubject: $0, type: "Patient") }
-            .filter { !$0.deleted && !selves.contains($0) }
+            .filter {
+                try !$0.deleted && !selves.contains($0) && records.index.survivors(of: $0).isEmpty
+            }
         if rows.count == 1 {
             return try await researchPage(service.patient(rows[0].fhirID, reader))
         }
