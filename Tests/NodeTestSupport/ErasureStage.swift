@@ -95,9 +95,9 @@ struct ErasureStage: Sendable {
     ) async -> NodeError? {
         do {
             if let version {
-                _ = try await records.read(type: type, id: id, version: version)
+                _ = try await records.read(type: type, id: id, version: version, for: .rule)
             } else {
-                _ = try await records.read(type: type, id: id)
+                _ = try await records.read(type: type, id: id, for: .rule)
             }
             return nil
         } catch { return error as? NodeError }

@@ -89,7 +89,8 @@ struct Viewer: Sendable {
 extension ErasureStage {
     /// The pseudonym of a patient.
     func subject(_ patient: String) async throws -> Identifier {
-        try required(try await records.read(type: "Patient", id: patient).sidecar.patient)
+        try required(
+            try await records.read(type: "Patient", id: patient, for: .rule).sidecar.patient)
     }
 
     /// Lets a patient forbid one person to read anything.

@@ -51,6 +51,15 @@ struct CodeRuleTests {
         #expect(found.map(\.path) == [])
     }
 
+    /// Unlike `open` and `read`, these take no `SystemAccess`.
+    @Test func featuresSearchOnlyThroughAReader() {
+        let found = Repository.sources.filter { file in
+            !file.path.hasPrefix("Sources/Services/")
+                && ["records.search(", "records.history("].contains(where: file.mentions)
+        }
+        #expect(found.map(\.path) == [])
+    }
+
     @Test func functionsFitAScreen() {
         let found = Repository.written.flatMap(SizeRules.longFunctions)
         expectNone(found)

@@ -30,7 +30,8 @@ extension Handlers {
             var name: String?
             if request.caller.holds(.privacyOfficer) {
                 do {
-                    let bytes = try await records.open(row, isDecided: true).served()
+                    let bytes = try await records.open(row, for: .oversight, isDecided: true)
+                        .served()
                     name = try JSONDocument(parsing: bytes).root["name"]?.humanName
                 } catch let error as NodeError where error.code == .gone {
                     name = nil

@@ -118,7 +118,7 @@ extension AccessControl {
         var changes: [LabelChange] = []
         var former: Choice<Sensitivity>?
         for (row, place) in try records.index.places(of: found.row.record).reversed() {
-            let sidecar = try await records.open(row, isDecided: true).sidecar
+            let sidecar = try await records.open(row, for: .oversight, isDecided: true).sidecar
             guard sidecar.sensitivity != former else { continue }
             guard let written = try records.reader.written(place.transaction) else {
                 throw NodeError(.damaged, "an accepted transaction is missing from the chain")

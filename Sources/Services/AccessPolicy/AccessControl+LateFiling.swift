@@ -31,7 +31,7 @@ extension AccessControl {
         if found.data.subject == nil { records.unfiled.wake(found.row.record, for: names) }
         guard try index.found(filingSources: names).contains(where: { $0.data.subject != nil })
         else { return nil }
-        let stored = try await records.open(found.row, isDecided: true)
+        let stored = try await records.open(found.row, for: .rewrite, isDecided: true)
         let resource = try stored.parsed()
         let sources = try index.found(filingSources: PatientCompartment.related(to: resource))
             .filter { $0.data.subject != nil }
@@ -61,6 +61,6 @@ extension AccessControl {
     }
 
     func isAuthor(_ person: Identifier, of found: FoundRecord) async throws -> Bool {
-        try await records.open(found.row, isDecided: true).sidecar.author == person
+        try await records.open(found.row, for: .rule, isDecided: true).sidecar.author == person
     }
 }

@@ -79,8 +79,9 @@ struct IncludeResolver {
                 try isUpgrading || links.contains(where: { $0.namesVersions(in: entries) })
                     || index.current(record: row.record) != row
             {
-                entries = try await records.open([row], isDecided: true, room: reader.room).flatMap
-                {
+                entries = try await records.open(
+                    [row], for: .rule, isDecided: true, room: reader.room
+                ).flatMap {
                     SearchIndexer.entries(of: try $0.parsed(), parameters: index.parameters)
                 }
             }

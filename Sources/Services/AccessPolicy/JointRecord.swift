@@ -73,7 +73,8 @@ extension AccessControl {
             where !row.deleted {
                 do {
                     objections += try await jointObjections(
-                        about: found.data, in: records.open(row), to: member, for: purposes)
+                        about: found.data, in: records.open(row, for: .rule), to: member,
+                        for: purposes)
                 } catch {
                     // The unreadable version may name a patient who objects, so withhold the
                     // record. Throwing would hold back the other objections.

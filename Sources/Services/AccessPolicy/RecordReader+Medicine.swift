@@ -1,13 +1,13 @@
 import AccessAudit
 import Contracts
 import NodeSupport
-import RecordStore
+package import RecordStore
 import Synchronization
 
 extension RecordReader {
     /// The name of the Medication that a prescription references, for display; `nil` if it has its
     /// own `display`, or the caller may not know.
-    func medicine(of stored: StoredVersion) async throws -> String? {
+    package func medicine(of stored: StoredVersion) async throws -> String? {
         guard let medicines, let id = try Medicine.id(in: stored),
             let medicine = try await lookUp(id, medicines)
         else { return nil }

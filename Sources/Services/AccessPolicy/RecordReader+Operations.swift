@@ -80,7 +80,9 @@ extension RecordReader {
             let row = try records.index.version(record: found.row.record, number), !row.deleted
         else { return nil }
         guard row != found.row else { return found }
-        guard let stored = try await records.open([row], isDecided: true, room: room).first,
+        guard
+            let stored = try await records.open([row], for: .decided, isDecided: true, room: room)
+                .first,
             try isShown(stored, of: found, by: .reading)
         else { return nil }
         return FoundRecord(row: row, data: found.data)
@@ -98,7 +100,9 @@ extension RecordReader {
             await records.bring(Array(rows.prefix(count)))
             for record in rest.prefix(count) {
                 guard try doing(.reading).authorize(.opening, record) else { continue }
-                for stored in try await records.open([record.row], isDecided: true, room: room) {
+                for stored in try await records.open(
+                    [record.row], for: .decided, isDecided: true, room: room)
+                {
                     guard try visit(redacted(stored)) else { return }
                 }
             }

@@ -16,7 +16,8 @@ extension RecordReader {
             let parent = try referenced(type: "Observation", id: id), parent.row.version > 1,
             parent.data.subject == stored.sidecar.patient, try authorize(.opening, parent),
             let renamed = result.renamingParent(
-                try await records.open(parent.row, isDecided: true).parsed(), at: link)
+                try await records.open(parent.row, for: .decided, isDecided: true).parsed(),
+                at: link)
         else { return stored }
         var sidecar = stored.sidecar
         sidecar.edits = []

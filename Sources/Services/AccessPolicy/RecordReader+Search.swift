@@ -133,7 +133,9 @@ extension RecordReader {
         var problem: NodeError?
         for row in rows {
             do {
-                versions += try await records.open([row], isDecided: true, room: room).map(redacted)
+                versions += try await records.open(
+                    [row], for: .decided, isDecided: true, room: room
+                ).map(redacted)
             } catch let error as NodeError where error.isOfOne(since: start) {
                 unread.append(row)
                 problem = problem ?? error

@@ -129,7 +129,7 @@ extension RecordReader {
     private func content(of row: VersionRow) async throws -> JSONView? {
         let start = ContinuousClock.now
         do {
-            let stored = try await records.open(row)
+            let stored = try await records.open(row, for: .rule)
             return stored.sidecar.form == .fhirJSON ? try stored.parsed() : nil
         } catch let error as NodeError where error.isOfOne(since: start) {
             return nil

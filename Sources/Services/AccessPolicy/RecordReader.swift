@@ -217,7 +217,8 @@ package struct RecordReader: Sendable {
     package func opened(_ row: VersionRow, inForce: Set<Digest> = []) async throws -> StoredVersion
     {
         if room?.isShared == true { _ = try await records.fitting([row], room) }
-        let stored = try await records.open(row, isDecided: true, room: room, inForce: inForce)
+        let stored = try await records.open(
+            row, for: .decided, isDecided: true, room: room, inForce: inForce)
         if medicines != nil, row.type == "Observation" { return try await namingParent(in: stored) }
         guard medicines != nil, let name = try await medicine(of: stored) else {
             return try redacted(stored)

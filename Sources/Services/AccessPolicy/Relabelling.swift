@@ -98,7 +98,7 @@ struct Relabelling {
         var readers: [Identifier: RecordReader] = [:]
         var judged: [Judged] = []
         for one in found {
-            let stored = try await records.open(one.row, isDecided: true)
+            let stored = try await records.open(one.row, for: .rewrite, isDecided: true)
             let resource = try stored.parsed()
             let label = SensitivityLabel(of: resource, by: records.sensitivity)
             var classes = Choice(names: label.codes)
@@ -118,7 +118,8 @@ struct Relabelling {
             if (1..<one.row.version).contains(one.data.judgedIn),
                 let row = try records.index.version(record: one.row.record, one.data.judgedIn)
             {
-                classes.bits |= try await records.open(row, isDecided: true).sidecar.sensitivity
+                classes.bits |= try await records.open(row, for: .rewrite, isDecided: true).sidecar
+                    .sensitivity
                     .bits
             }
             var next = Judged(found: one, classes: classes)
@@ -199,7 +200,7 @@ struct Relabelling {
         let request = WriteRequest(caller: caller, reader: nil)
         let planner = try records.planner(request)
         let row = one.found.row
-        let stored = try await records.open(row, isDecided: true)
+        let stored = try await records.open(row, for: .rewrite, isDecided: true)
         // Use the served form, so that references stay resolved.
         var resource = try stored.parsed()
         if one.isSaid {

@@ -49,7 +49,7 @@ package struct SearchMatcher {
         }
         guard !row.deleted,
             try !visible(query.clauses.filter(needsIndex) + [.record(anyOf: [row.record])]).isEmpty,
-            let stored = try await records.open([row], isDecided: true).first
+            let stored = try await records.open([row], for: .rule, isDecided: true).first
         else { return false }
         let entries = try IndexedVersion(
             sidecar: stored.sidecar, content: stored.content, locator: row.locator,

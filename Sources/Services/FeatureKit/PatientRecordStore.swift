@@ -120,7 +120,7 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
     /// - Throws: `NodeError` for damage, and for a copy that cannot be read at the moment.
     package func open(_ found: [FoundRecord]) async throws -> [Entry] {
         let byRecord = Dictionary(found.map { ($0.row.record, $0) }) { first, _ in first }
-        return try await records.open(found.map(\.row)).compactMap { stored in
+        return try await records.open(found.map(\.row), for: .bookkeeping).compactMap { stored in
             let root = try JSONDocument(parsing: stored.content).root
             let sources = (root["sources"]?.elements.compactMap(\.string) ?? [])
                 .compactMap { Identifier(hex: $0) }

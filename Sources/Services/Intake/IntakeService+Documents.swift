@@ -65,7 +65,7 @@ extension IntakeService {
         guard let former = refiling.former else {
             return named.isDisjoint(with: own) ? nil : (input, false)
         }
-        let other = try await records.open(former).parsed()
+        let other = try await records.open(former, for: .rewrite).parsed()
         return named.isDisjoint(with: Self.marks(of: other).subtracting(own)) ? (input, false) : nil
     }
 

@@ -51,8 +51,8 @@ package struct Refiling: Sendable {
         self.caller = try caller()
         former = try patient(formerSubject)
         patientReference = owner.reference
-        stored = try await records.open(found.row)
-        self.patient = try await records.open(owner).parsed()
+        stored = try await records.open(found.row, for: .rewrite)
+        self.patient = try await records.open(owner, for: .rewrite).parsed()
     }
 
     /// Writes the record's next version. The files that it drops stay withheld, and a Provenance
@@ -75,7 +75,8 @@ package struct Refiling: Sendable {
         _ = try await BundleProcessor(records, WriteRequest(caller: caller, reader: nil))
             .transaction(
                 JSONObject.transaction(all).bytes, files: contents)
-        stored = try await records.open(try records.index.current(record: row.record) ?? row)
+        stored = try await records.open(
+            try records.index.current(record: row.record) ?? row, for: .rewrite)
     }
 
     /// Stores a file ahead of the commit that names it, and returns its reference.

@@ -45,7 +45,7 @@ extension AccessControl {
     /// Whether a version of a Patient names a person; one that does not open holds up nobody.
     private func wasOwn(_ version: VersionRow, of person: Identifier) async throws -> Bool {
         do {
-            return try await records.open(version).parsed().identifiers.contains {
+            return try await records.open(version, for: .rule).parsed().identifiers.contains {
                 $0.person == person
             }
         } catch is NodeError {

@@ -67,7 +67,7 @@ extension Outbox {
         var found = [StoredVersion]()
         for version in try heldEntry(id).versions {
             guard let row = try await read(version.locator)?.row else { continue }
-            found.append(try await records.open(row))
+            found.append(try await records.open(row, for: .oversight))
         }
         return found
     }

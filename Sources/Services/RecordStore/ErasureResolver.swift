@@ -137,7 +137,8 @@ package struct ErasureResolver: Sendable {
         guard places.contains(where: { $0.place.height > height }),
             let asked = places.first(where: { $0.place.height <= height && !$0.row.deleted })
         else { return false }
-        return try await records.open(asked.row).sidecar.patient != index.subject(of: row.record)
+        return try await records.open(asked.row, for: .rewrite).sidecar.patient
+            != index.subject(of: row.record)
     }
 
     /// A patient's records written after a block, if the erasure covers all older ones. If an older
@@ -168,7 +169,7 @@ package struct ErasureResolver: Sendable {
         guard row.type != "Binary" else { return [] }
         var names = Set<String>()
         for version in try index.history(record: row.record) where !version.deleted {
-            let stored = try await records.open(version)
+            let stored = try await records.open(version, for: .rewrite)
             guard stored.sidecar.form == .fhirJSON else { continue }
             names.formUnion(Attachments.ids(in: try stored.parsed()))
         }

@@ -249,7 +249,9 @@ import Testing
             let ward = try await server.kickOff("Group/ward/$export")
             let file = try #require(try await server.download(all).files["output"]?.first)
             _ = try await server.download(ward)
-            let record = try await server.node.records.read(type: "Observation", id: "bob-1").row
+            let record = try await server.node.records.read(
+                type: "Observation", id: "bob-1", for: .rule
+            ).row
             let key = WalletKey.generate()
             let officer = try await server.enrol(key, roles: [.privacyOfficer])
             let act = ErasureContractCommand.request(
@@ -278,7 +280,8 @@ extension TestServer {
     /// How many records of a patient the audit log shows as exported by somebody.
     fileprivate func exportedRecords(of patient: String, by person: Identifier) async throws -> Int
     {
-        let subject = try await node.records.read(type: "Patient", id: patient).sidecar.patient
+        let subject = try await node.records.read(type: "Patient", id: patient, for: .rule).sidecar
+            .patient
         return try node.access.log.receipts(after: 0, limit: 1_000).filter {
             $0.kind == "export" && Identifier($0.subject) == subject
                 && Identifier($0.person) == person

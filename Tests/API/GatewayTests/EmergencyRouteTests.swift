@@ -21,7 +21,7 @@ import Testing
         let made = try await server.send(
             "POST", "/fhir/Patient", json: #"{"resourceType":"Patient","birthDate":"1980-05-17"}"#)
         let id = try #require(made.json["id"] as? String, "\(made.text)")
-        let stored = try await server.node.records.read(type: "Patient", id: id)
+        let stored = try await server.node.records.read(type: "Patient", id: id, for: .rule)
         let source = Digest.sha256(Array(id.utf8))
         let rule = AccessRule(.objection, source: source, .init(.people([person])))
         try server.node.access.rules.put(

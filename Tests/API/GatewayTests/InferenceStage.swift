@@ -67,8 +67,9 @@ struct InferenceStage: Sendable {
         deletedPart = try #require(made.headers["cairn-record"].flatMap { Identifier(hex: $0) })
         let deleted = try await full.send("DELETE", "/fhir/\(Family.deletedPart)")
         #expect(deleted.status == 204)
-        let sugar = try await full.node.records.read(type: "Observation", id: "parent-sugar")
-        let team = try await full.node.records.read(type: "CareTeam", id: "parent-team")
+        let sugar = try await full.node.records.read(
+            type: "Observation", id: "parent-sugar", for: .rule)
+        let team = try await full.node.records.read(type: "CareTeam", id: "parent-team", for: .rule)
         let keys = (nurse: nurse, officer: officer)
         let hidden = ["{record}": "\(sugar.row.record)", "{team}": "\(team.row.record)"]
         self.full = try await Side(full, keys, hidden)
@@ -106,7 +107,7 @@ struct InferenceStage: Sendable {
     private func forbid() async throws {
         let node = full.server.node
         func forbid(_ patient: String, _ records: [Identifier]) async throws {
-            let stored = try await node.records.read(type: "Patient", id: patient)
+            let stored = try await node.records.read(type: "Patient", id: patient, for: .rule)
             let source = Digest.sha256(Array(patient.utf8))
             var rule = AccessRule(.objection, source: source, .init(.people([full.nurse])))
             rule.records = records
@@ -118,7 +119,7 @@ struct InferenceStage: Sendable {
             try await forbid(patient, [])
         }
         let part = Family.hiddenPart.split(separator: "/").map(String.init)
-        let stored = try await node.records.read(type: part[0], id: part[1])
+        let stored = try await node.records.read(type: part[0], id: part[1], for: .rule)
         try await forbid("child", [stored.row.record, deletedPart])
     }
 
@@ -288,7 +289,7 @@ extension InferenceStage.Side {
 
     /// Lets the nurse treat somebody.
     fileprivate func treat(_ patient: String) async throws {
-        let stored = try await server.node.records.read(type: "Patient", id: patient)
+        let stored = try await server.node.records.read(type: "Patient", id: patient, for: .rule)
         let source = Digest.sha256(Array("Patient/\(patient)".utf8))
         var provision = AccessRule.Provision(.people([nurse]))
         provision.sensitivity = .all

@@ -196,9 +196,10 @@ import Testing
         let source = Digest.sha256([1])
         var rule = AccessRule(.objection, source: source, .init(.people([nurse])))
         for (type, id) in [("Observation", "a3"), ("MedicationRequest", "order")] {
-            rule.records.append(try await server.node.records.read(type: type, id: id).row.record)
+            rule.records.append(
+                try await server.node.records.read(type: type, id: id, for: .rule).row.record)
         }
-        let patient = try await server.node.records.read(type: "Patient", id: "ann")
+        let patient = try await server.node.records.read(type: "Patient", id: "ann", for: .rule)
         try server.node.access.rules.put(
             [rule], from: source, about: try #require(patient.sidecar.patient))
         try await server.object(.init(.people([nurse])), patient: "bob")

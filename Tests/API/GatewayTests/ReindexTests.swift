@@ -220,7 +220,7 @@ import Testing
             try await server.store([Self.patient("ann", "blue", 1), Self.eyes])
             try await server.awaitReindexing()
             let records = server.node.records
-            let stored = try await records.read(type: "Patient", id: "ann")
+            let stored = try await records.read(type: "Patient", id: "ann", for: .rule)
             let place = try #require(try records.index.places(of: stored.row.record).first?.place)
             let version = try IndexedVersion(
                 sidecar: stored.sidecar, content: stored.content, locator: stored.row.locator,

@@ -113,7 +113,7 @@ import Testing
         let created = try await server.send(
             "POST", "/fhir/Patient", json: "{\"resourceType\":\"Patient\"}")
         let id = try #require(created.json["id"] as? String)
-        let stored = try await server.node.records.read(type: "Patient", id: id)
+        let stored = try await server.node.records.read(type: "Patient", id: id, for: .rule)
         var forbidden = AccessRule.Provision(.anyone)
         forbidden.purposes = Choice([.pubhlth, .hoperat])
         let rule = AccessRule(.objection, source: .zero, forbidden)

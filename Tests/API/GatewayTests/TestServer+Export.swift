@@ -101,7 +101,7 @@ extension TestServer {
 
     /// Puts a patient's objection in force.
     func object(_ provision: AccessRule.Provision, patient: String) async throws {
-        let stored = try await node.records.read(type: "Patient", id: patient)
+        let stored = try await node.records.read(type: "Patient", id: patient, for: .rule)
         let source = Digest.sha256(Array(patient.utf8))
         try node.access.rules.put(
             [AccessRule(.objection, source: source, provision)], from: source,

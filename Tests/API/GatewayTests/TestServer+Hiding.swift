@@ -19,7 +19,7 @@ extension TestServer {
         let key = WalletKey.generate()
         let person = try await enrol(key, roles: [.nurse])
         let source = Digest.sha256(person.bytes)
-        let stored = try await node.records.read(type: "Patient", id: patient)
+        let stored = try await node.records.read(type: "Patient", id: patient, for: .rule)
         try node.access.rules.put(
             [AccessRule(.objection, source: source, .init(.people([person])))], from: source,
             about: try #require(stored.sidecar.patient))

@@ -224,7 +224,7 @@ struct AccessLogTests {
         let shown = try await hospital.stamp("basis", Wire.encode(duty))
         let ada = try await Speaking(.patient, at: hospital)
         try await hospital.put("Patient", "41", ada.identifier)
-        let stored = try await hospital.records.read(type: "Patient", id: "41")
+        let stored = try await hospital.records.read(type: "Patient", id: "41", for: .rule)
         let patient = try required(stored.sidecar.patient)
         let request = AccessRequest(stage.node.caller, purpose: .pubhlth, workstation: "")
         // The last one as an officer looks who has stamped nothing yet.

@@ -28,12 +28,12 @@ struct FollowingTests {
         let a = try #require(here.row)
         let b = try #require(there.row)
         #expect(
-            try await nodes.node.records.read(type: "Patient", id: b.fhirID).content
+            try await nodes.node.records.read(type: "Patient", id: b.fhirID, for: .rule).content
                 == Self.patient("Clinic"))
         // What one wrote the other has on its ledger, and nowhere else.
         for (node, id) in [(nodes.first.node, b), (nodes.node, a)] {
             await #expect(throws: NodeError.self) {
-                try await node.records.read(type: "Patient", id: id.fhirID)
+                try await node.records.read(type: "Patient", id: id.fhirID, for: .rule)
             }
             #expect(try node.engine.state.record(id.record) != nil)
         }
@@ -63,7 +63,7 @@ struct FollowingTests {
         #expect(error?.code == .unavailable)
         #expect(error?.message.contains("nothing was stored") == true)
         #expect(
-            try await nodes.node.records.read(type: "Patient", id: kept.fhirID).content
+            try await nodes.node.records.read(type: "Patient", id: kept.fhirID, for: .rule).content
                 == Self.patient("Before"))
         for number in 0..<30 {
             _ = try await nodes.first.node.records.create(
@@ -182,7 +182,7 @@ struct FollowingTests {
         #expect(halted.message.contains("different: "))
         // Reads go on, writes do not.
         #expect(
-            try await nodes.node.records.read(type: "Patient", id: row.fhirID).content
+            try await nodes.node.records.read(type: "Patient", id: row.fhirID, for: .rule).content
                 == Self.patient("One"))
         await #expect(throws: NodeError.self) {
             _ = try await nodes.node.records.create(

@@ -235,9 +235,11 @@ struct KnownKeysTests {
             return directory
         }
         let restored = try await TestNode(try restore("restored", keys).path)
-        #expect(try await !restored.node.records.read(type: "Patient", id: kept).content.isEmpty)
+        #expect(
+            try await !restored.node.records.read(type: "Patient", id: kept, for: .rule).content
+                .isEmpty)
         await #expect(throws: NodeError.self) {
-            try await restored.node.records.read(type: "Patient", id: erased)
+            try await restored.node.records.read(type: "Patient", id: erased, for: .rule)
         }
         try await restored.stop()
         // With newer keys the ledger in there knows only the one before, and takes it.

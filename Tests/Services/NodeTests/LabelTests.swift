@@ -32,7 +32,8 @@ struct LabelTests {
             let (patient, observations) = try await stage.patient()
             let about = Self.about(patient)
             func label(_ type: String, _ id: String) async throws -> [String] {
-                try await stage.records.read(type: type, id: id).sidecar.sensitivity.codes
+                try await stage.records.read(type: type, id: id, for: .rule).sidecar.sensitivity
+                    .codes
             }
             #expect(try await label("Observation", observations[0]) == [])
 
@@ -65,7 +66,8 @@ struct LabelTests {
             #expect(try await nurse.refusal("DiagnosticReport/r")?.code == .notFound)
 
             let keystore = stage.node.node.vault.keystore
-            let first = try await stage.records.read(type: "Observation", id: "o").row.locator
+            let first = try await stage.records.read(type: "Observation", id: "o", for: .rule).row
+                .locator
             func keyClass() throws -> UInt32? {
                 try keystore.slot(first)?.compartment.sensitivityClass
             }
@@ -117,7 +119,8 @@ struct LabelTests {
                 application.writing())
             let id = try #require(made.row).fhirID
             func label() async throws -> [String] {
-                try await stage.records.read(type: "DiagnosticReport", id: id).sidecar.sensitivity
+                try await stage.records.read(type: "DiagnosticReport", id: id, for: .rule).sidecar
+                    .sensitivity
                     .codes
             }
             #expect(try await label() == ["hiv"])
@@ -125,7 +128,7 @@ struct LabelTests {
             let nurse = Viewer(stage.node.node, [.nurse], person: person)
             var rule = AccessRule(.objection, source: .zero, .init(.people([person])))
             rule.records = [
-                try await stage.records.read(type: "Observation", id: result).row.record
+                try await stage.records.read(type: "Observation", id: result, for: .rule).row.record
             ]
             try stage.node.node.access.rules.put(
                 [rule], from: .zero, about: try await stage.subject(patient))
@@ -239,7 +242,7 @@ struct LabelTests {
             let rate = #","code":{"coding":[{"system":"http://loinc.org","code":"8867-4"}]}"#
             for (code, classes) in [(#","code":{"text":"x"}"#, ["opioidud"]), (rate, [])] {
                 let id = try await stage.create("Observation", Self.about(patient) + code)
-                let stored = try await stage.records.read(type: "Observation", id: id)
+                let stored = try await stage.records.read(type: "Observation", id: id, for: .rule)
                 #expect(stored.sidecar.sensitivity.codes == classes)
             }
             // What was written before has the label once somebody asks for it.

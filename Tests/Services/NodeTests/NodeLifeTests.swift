@@ -21,7 +21,7 @@ struct NodeLifeTests {
         let row = try #require(written.row)
         #expect(written.effect == .created)
         #expect(
-            try await node.node.records.read(type: "Patient", id: row.fhirID).content
+            try await node.node.records.read(type: "Patient", id: row.fhirID, for: .rule).content
                 == TestNode.patient("Okafor"))
         try await node.stop()
 
@@ -29,7 +29,7 @@ struct NodeLifeTests {
         #expect(!node.node.isNew)
         // After a stop in good order nothing of the chain is applied again.
         #expect(node.node.recoveredBlocks == 0)
-        let again = try await node.node.records.read(type: "Patient", id: row.fhirID)
+        let again = try await node.node.records.read(type: "Patient", id: row.fhirID, for: .rule)
         #expect(again.content == TestNode.patient("Okafor"))
         try await node.stop()
         let report = try await DataVerifier(node.directory).run()

@@ -55,7 +55,9 @@ struct OutboxTests {
             try await stage.reconnect()
             let leaves = try ids.compactMap(stage.leaf)
             #expect(leaves.count == ids.count && leaves == leaves.sorted())
-            #expect(try await stage.records.read(type: "Patient", id: "p0").row.version == 10)
+            #expect(
+                try await stage.records.read(type: "Patient", id: "p0", for: .rule).row.version
+                    == 10)
             #expect(stage.outbox.status.warning == nil)
         }
     }

@@ -138,7 +138,8 @@ struct RecoveryTests {
         try await node.stop()
         try FileManager.default.removeItem(atPath: node.directory.index)
         node = try await TestNode(folder.path)
-        #expect(try await node.node.records.read(type: "Patient", id: "a").row.version == 1)
+        #expect(
+            try await node.node.records.read(type: "Patient", id: "a", for: .rule).row.version == 1)
         #expect(node.node.lostVersions == 1)
         // The ledger has the lost one all the same.
         #expect(try await write(1982).row?.version == 3)

@@ -70,7 +70,9 @@ struct SecretsTests {
             ids.append(try #require(written.row).fhirID)
         }
         func readAll() async throws {
-            for id in ids { _ = try await node.node.records.read(type: "Patient", id: id) }
+            for id in ids {
+                _ = try await node.node.records.read(type: "Patient", id: id, for: .rule)
+            }
         }
         try await write("Before")
         for kind in [NodeKeys.Kind.token, .claim, .storage] {
@@ -204,7 +206,7 @@ struct SecretsTests {
         ).run(passphrase: "backup")
         node = try await TestNode(restored.path)
         let id = try #require(written.row).fhirID
-        _ = try await node.node.records.read(type: "Patient", id: id)
+        _ = try await node.node.records.read(type: "Patient", id: id, for: .rule)
         try await node.stop()
     }
 }

@@ -112,7 +112,8 @@ struct SharedStampTests {
                     let outcome = try await records.create(
                         type: "Patient", body: TestNode.patient("Name\(number)"), request)
                     let written = try #require(outcome.written)
-                    let stored = try await records.read(type: "Patient", id: written.row.fhirID)
+                    let stored = try await records.read(
+                        type: "Patient", id: written.row.fhirID, for: .rule)
                     #expect(written.sidecar == stored.sidecar)
                     #expect(written.content == stored.content)
                 }

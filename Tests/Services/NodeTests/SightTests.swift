@@ -198,7 +198,9 @@ struct SightTests {
             #expect(matched?.code == .preconditionFailed)
             let deleted = try await records.delete(type: "Observation", id: hidden, request)
             #expect(deleted.effect == .unchanged && deleted.row == nil)
-            #expect(try await records.read(type: "Observation", id: hidden).row.version == 2)
+            #expect(
+                try await records.read(type: "Observation", id: hidden, for: .rule).row.version == 2
+            )
             // Nor do shares name them.
             #expect(try await !nurse.request { try $0.lookup.knows("Observation/\(hidden)") })
 

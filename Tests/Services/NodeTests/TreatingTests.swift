@@ -107,7 +107,8 @@ import Testing
         let nurse = try await Speaking(.nurse, at: hospital)
         try await hospital.put("Patient", "41")
         try await hospital.put("Practitioner", "n", nurse.identifier)
-        let patient = try await hospital.records.read(type: "Patient", id: "41").sidecar.patient
+        let patient = try await hospital.records.read(type: "Patient", id: "41", for: .rule).sidecar
+            .patient
         let subject = try #require(patient)
         let index = hospital.records.index
         let now = Int64(TestNode.clock())
@@ -141,7 +142,8 @@ import Testing
             "Encounter", "v",
             #","status":"in-progress","class":{"code":"IMP"},"subject":"#
                 + #"{"reference":"Patient/41"},"participant":[{"individual":\#(named)}]"#)
-        let patient = try await hospital.records.read(type: "Patient", id: "41").sidecar.patient
+        let patient = try await hospital.records.read(type: "Patient", id: "41", for: .rule).sidecar
+            .patient
         let subject = try #require(patient)
         let index = hospital.records.index
         let dayMs = Int64(24 * 3_600_000)

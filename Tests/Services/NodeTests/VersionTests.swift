@@ -85,7 +85,7 @@ struct VersionTests {
         Self.expectHalted(node.node, before: height)
         func expectReads() async throws {
             for id in written {
-                _ = try await node.node.records.read(type: "Patient", id: id)
+                _ = try await node.node.records.read(type: "Patient", id: id, for: .rule)
             }
         }
         try await expectReads()
@@ -203,7 +203,7 @@ struct VersionTests {
         #expect(problem?.message.contains("paused") == true)
         let id = try #require(written.row).fhirID
         #expect(
-            try await node.node.records.read(type: "Patient", id: id).content
+            try await node.node.records.read(type: "Patient", id: id, for: .rule).content
                 == TestNode.patient("Before"))
         var resume = WireMembersCommand()
         resume.resume.contract = "records"

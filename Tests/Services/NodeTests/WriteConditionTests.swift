@@ -170,7 +170,7 @@ struct WriteConditionTests {
             node.request())
         #expect(await author.submit([item]) == [nil])
         for _ in 0..<2 {
-            let found = try await node.node.records.read(type: "Binary", id: id)
+            let found = try await node.node.records.read(type: "Binary", id: id, for: .rule)
             #expect(found.row.record == made.row?.record)
             try await node.stop()
             let findings = try await DataVerifier(node.directory).run().findings

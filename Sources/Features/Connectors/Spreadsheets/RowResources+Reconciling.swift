@@ -150,7 +150,7 @@ extension RowResources {
         guard
             let note = try records.index.provenances("target", row).first(where: \.row.isImportNote)
         else { return false }
-        return try await records.open(note.row).parsed()["activity"]?.code == "csv"
+        return try await records.open(note.row, for: .rewrite).parsed()["activity"]?.code == "csv"
     }
 
     /// `nil` if the row is a result of its own.

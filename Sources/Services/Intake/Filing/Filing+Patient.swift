@@ -66,7 +66,7 @@ extension Filing {
         let mayMerge = item.finish != nil && item.authority == .registers
         guard isChosen ? item.authority == .registers : numbers.count > 1 && !mayMerge
         else { return }
-        let stored = try await records.open(known.row).parsed()
+        let stored = try await records.open(known.row, for: .rule).parsed()
         let marks = [described, stored].map { patient in
             [patient["birthDate"]?.string, patient.names.first?.given.first].map {
                 $0.map(IndexText.fold)

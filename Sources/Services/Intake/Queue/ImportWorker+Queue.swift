@@ -56,7 +56,8 @@ extension ImportWorker {
     }
 
     private func describe(_ row: VersionRow) async throws -> Description? {
-        guard let item = try QueueItem(try await records.open(row)), !item.isContested,
+        guard let item = try QueueItem(try await records.open(row, for: .rewrite)),
+            !item.isContested,
             let importer = intake.importer(named: item.format),
             let input = try await input(item.content, of: item)
         else { return nil }
@@ -113,7 +114,9 @@ extension ImportWorker {
 
     /// Whether a queue item without a patient could be about this Patient.
     package func mayBe(_ row: VersionRow, about patient: JSONView) async throws -> Bool {
-        guard let item = try QueueItem(try await records.open(row)) else { return false }
+        guard let item = try QueueItem(try await records.open(row, for: .rewrite)) else {
+            return false
+        }
         guard !item.isContested, let importer = intake.importer(named: item.format) else {
             return true
         }
@@ -141,10 +144,10 @@ extension ImportWorker {
         guard !items.isEmpty,
             let row = try records.index.history(record: patient).first(where: { !$0.deleted })
         else { return [] }
-        let details = Self.details(of: try await records.open(row).parsed())
+        let details = Self.details(of: try await records.open(row, for: .rewrite).parsed())
         var named: [VersionRow] = []
         for row in items {
-            guard let item = try QueueItem(try await records.open(row)),
+            guard let item = try QueueItem(try await records.open(row, for: .rewrite)),
                 let input = try await input(item.original, of: item)
             else { continue }
             let text = try await describe(row)?.1.patient ?? input.bytes

@@ -107,7 +107,7 @@ package struct QueueItem: Equatable, Sendable {
         guard let row = try reader.records.index.current(type: "Task", fhirID: prefix + id),
             !row.deleted
         else { return nil }
-        return try QueueItem(try await reader.records.open(row))
+        return try QueueItem(try await reader.records.open(row, for: .rewrite))
     }
 
     /// Reads an item for the caller, audited.

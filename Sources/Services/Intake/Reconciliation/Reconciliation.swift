@@ -189,7 +189,8 @@ package final class Reconciliation {
         )
         for found in try reader.records.index.rows(query, in: .whole)
         where loaded[found.row.reference] == nil {
-            let record = try ReconciledRecord(try await reader.records.open(found.row))
+            let record = try ReconciledRecord(
+                try await reader.records.open(found.row, for: .rewrite))
             guard record.sender == sender, record.withdrawal == nil, try isMember(record) else {
                 continue
             }

@@ -90,7 +90,7 @@ struct IdempotentReplay {
         if earlier.effect != .unchanged {
             isSame = isSame && row.deleted == write.deletes
             if isSame, let content = write.content {
-                isSame = try await records.open(row).content.elementsEqual(content)
+                isSame = try await records.open(row, for: .rule).content.elementsEqual(content)
             }
             if isSame, let patch = write.patch { isSame = try await isResult(row, of: patch) }
         }
@@ -101,9 +101,9 @@ struct IdempotentReplay {
     private func isResult(_ row: VersionRow, of patch: ResourcePatch) async throws -> Bool {
         let earlier = try index.history(record: row.record).first { $0.version < row.version }
         guard let earlier, !earlier.deleted else { return false }
-        let before = try await records.open(earlier)
+        let before = try await records.open(earlier, for: .rule)
         guard let result = try? patch.apply(to: try before.patchable()) else { return false }
-        return try await records.open(row).content.elementsEqual(result.rawBytes)
+        return try await records.open(row, for: .rule).content.elementsEqual(result.rawBytes)
     }
 
     /// The reservation for the request's idempotency key.

@@ -99,7 +99,7 @@ extension Records {
         }
         let medicine: JSONView
         do {
-            medicine = try await open(row, isDecided: true).parsed()
+            medicine = try await open(row, for: .bookkeeping, isDecided: true).parsed()
         } catch let error as NodeError where error.code == .damaged || error.code == .gone {
             // A damaged Medication must not block the prescription.
             return nil

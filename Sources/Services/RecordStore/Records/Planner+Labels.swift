@@ -80,7 +80,7 @@ extension Records {
         _ judged: Choice<Sensitivity>, to record: Identifier
     ) async throws -> Choice<Sensitivity> {
         guard let row = try index.current(record: record) else { return .none }
-        let before = try await open(row, isDecided: true)
+        let before = try await open(row, for: .rewrite, isDecided: true)
         let label = SensitivityLabel(of: try before.parsed(), by: sensitivity)
         guard label.isFixed else { return .none }
         let declassified =
@@ -179,7 +179,7 @@ extension Records {
         guard let row = try index.history(record: record).first(where: { !$0.deleted }) else {
             return .none
         }
-        let served = try await open(row, isDecided: true).served()
+        let served = try await open(row, for: .rewrite, isDecided: true).served()
         let resource = try JSONDocument(parsing: served).root
         return Choice(names: SensitivityLabel(of: resource, by: sensitivity).codes)
     }

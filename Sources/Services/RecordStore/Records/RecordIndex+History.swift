@@ -59,7 +59,8 @@ extension Records {
     ) async throws -> HistoryEntry {
         HistoryEntry(
             row: row,
-            stored: row.deleted ? nil : try await open(row, isDecided: isDecided, room: room),
+            stored: row.deleted
+                ? nil : try await open(row, for: .decided, isDecided: isDecided, room: room),
             isCreation: try index.isCreation(row))
     }
 }

@@ -64,8 +64,8 @@ extension Records {
         if let reader {
             return try await reader.read(type: type, id: id, version: version, to: .read)
         }
-        guard let version else { return try await read(type: type, id: id) }
-        return try await read(type: type, id: id, version: version)
+        guard let version else { return try await read(type: type, id: id, for: .rewrite) }
+        return try await read(type: type, id: id, version: version, for: .rewrite)
     }
 }
 

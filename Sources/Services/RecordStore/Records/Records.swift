@@ -15,7 +15,7 @@ package import Vault
 /// let body = JSONObject(["resourceType": "Patient", "id": "ada", "active": true]).bytes
 /// _ = try await records.update(
 ///     type: "Patient", id: "ada", body: body, WriteRequest(caller: caller, reader: nil))
-/// let patient = try await records.read(type: "Patient", id: "ada").parsed()
+/// let patient = try await records.read(type: "Patient", id: "ada", for: .rule).parsed()
 /// ```
 ///
 /// When writing for a request, pass its reader to the `WriteRequest`; without one, no existing
@@ -94,17 +94,19 @@ package final class Records: Sendable {
     /// The newest version of a resource.
     ///
     /// - Throws: `notFound`, or `gone` where it was deleted.
-    package func read(type: String, id: String) async throws -> StoredVersion {
+    package func read(type: String, id: String, for reason: SystemAccess) async throws
+        -> StoredVersion
+    {
         guard let row = try index.current(type: type, fhirID: id) else {
             throw try state.missing(type, id)
         }
         guard !row.deleted else { throw NodeError(deleted: row) }
-        return try await open(row)
+        return try await open(row, for: reason)
     }
 
     /// One version of a resource.
     package func read(
-        type: String, id: String, version: String
+        type: String, id: String, version: String, for reason: SystemAccess
     ) async throws -> StoredVersion {
         guard let current = try index.current(type: type, fhirID: id) else {
             throw try state.missing(type, id)
@@ -113,7 +115,7 @@ package final class Records: Sendable {
         guard !row.deleted else {
             throw NodeError(.gone, "this version is a deletion and has no content")
         }
-        return try await open(row)
+        return try await open(row, for: reason)
     }
 
     /// Up to `count` versions of a resource, newest first, with numbers below `before` and written
@@ -152,7 +154,7 @@ package final class Records: Sendable {
     package func search(_ query: SearchQuery) async throws -> SearchPage {
         let page = try index.page([query.indexQuery], in: RecordIndex.everything)
         return SearchPage(
-            versions: try await open(page.found.map(\.row)), total: page.total,
+            versions: try await open(page.found.map(\.row), for: .rule), total: page.total,
             nextCursor: page.nextCursor,
             sealedDocuments: try index.sealedDocuments(query.indexQuery, in: RecordIndex.everything)
         )
@@ -160,13 +162,14 @@ package final class Records: Sendable {
 
     /// Decrypts search results, skipping records that were erased after the index was queried.
     package func open(
-        _ rows: [VersionRow], isDecided: Bool = false, room: ResponseMemoryBudget? = nil
+        _ rows: [VersionRow], for reason: SystemAccess, isDecided: Bool = false,
+        room: ResponseMemoryBudget? = nil
     ) async throws -> [StoredVersion] {
         await bring(rows)
         var versions = [StoredVersion]()
         for row in rows {
             do {
-                versions.append(try await open(row, isDecided: isDecided, room: room))
+                versions.append(try await open(row, for: reason, isDecided: isDecided, room: room))
             } catch let error as NodeError where error.code == .gone { continue }
         }
         return versions
@@ -211,7 +214,8 @@ package final class Records: Sendable {
     ///   - room: the response's memory budget.
     ///   - inForce: shares just found to be in force.
     package func open(
-        _ row: VersionRow, isDecided: Bool = false, room: ResponseMemoryBudget? = nil,
+        _ row: VersionRow, for _: SystemAccess, isDecided: Bool = false,
+        room: ResponseMemoryBudget? = nil,
         inForce: Set<Digest> = []
     ) async throws -> StoredVersion {
         do {

@@ -295,7 +295,7 @@ import Testing
         #expect(try await other.page("/care/schedule").contains("Quill"))
         let person = other.id
         let source = LedgerCore.Digest.sha256(person.bytes)
-        let stored = try await site.node.records.read(type: "Encounter", id: visit)
+        let stored = try await site.node.records.read(type: "Encounter", id: visit, for: .rule)
         try site.node.access.rules.put(
             [AccessRule(.objection, source: source, .init(.people([person])))], from: source,
             about: try #require(stored.sidecar.patient))

@@ -68,7 +68,8 @@ struct CareTeamTests {
         let team = try await hospital.put("CareTeam", "t", named)
         try await hospital.put("CareTeam", "p", #","subject":{"reference":"Patient/41"}"#)
 
-        let subject = try await hospital.records.read(type: "Patient", id: "41").sidecar.patient
+        let subject = try await hospital.records.read(type: "Patient", id: "41", for: .rule).sidecar
+            .patient
         let data = AccessedData(record: patient, type: "Patient", subject: subject, dataMs: 0)
         let consents = hospital.node.access.consents
         let holder = try await Self.meant("PractitionerRole/r", at: hospital, by: .nurse)

@@ -34,7 +34,7 @@ struct SubscriptionTests {
         """#
 
     private static func subject(at party: SharingParty) async throws -> Identifier {
-        let patient = try await party.records.read(type: "Patient", id: "41")
+        let patient = try await party.records.read(type: "Patient", id: "41", for: .rule)
         return try required(patient.sidecar.patient)
     }
 

@@ -130,7 +130,8 @@ private struct Ward {
         let index = doctor.member.node.records.index
         let row = try #require(
             try index.current(type: String(query.prefix { $0 != "?" }), fhirID: id))
-        return try await doctor.member.node.records.open(row, isDecided: true).sidecar.sensitivity
+        return try await doctor.member.node.records.open(row, for: .rule, isDecided: true).sidecar
+            .sensitivity
             .codes
     }
 

@@ -47,7 +47,8 @@ import Testing
 
         /// Changes the stored study.
         func replace(_ old: String, with new: String, by person: TestPerson) async throws {
-            let text = String(decoding: try await records.open(study).served(), as: UTF8.self)
+            let text = String(
+                decoding: try await records.open(study, for: .rewrite).served(), as: UTF8.self)
             _ = try await records.update(
                 type: study.type, id: study.fhirID,
                 body: Array(text.replacing(old, with: new).utf8),

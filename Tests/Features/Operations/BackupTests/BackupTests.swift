@@ -78,7 +78,7 @@ struct BackupTests {
         }
         #expect(early?.message.contains("has not been started") == true)
         let restored = try await TestNode(directory.path)
-        #expect(try await restored.node.records.read(type: "Patient", id: id).row.version == 1)
+        #expect(try await restored.node.patient(id).row.version == 1)
         try await restored.stop()
     }
 
@@ -140,8 +140,7 @@ struct BackupTests {
         let restored = try await TestNode(try restore(folder, to: "restored").path)
         #expect(FileSystem.exists(restored.directory.wallets + wallet))
         for id in [first, second] {
-            #expect(
-                try await !restored.node.records.read(type: "Patient", id: id).content.isEmpty)
+            #expect(try await !restored.node.patient(id).content.isEmpty)
         }
         try await restored.stop()
     }
@@ -203,7 +202,7 @@ struct BackupTests {
         try await node.stop()
         let before = try FileManager.default.subpathsOfDirectory(atPath: disks)
         let restored = try await TestNode(try restore(folder, to: "restored").path)
-        #expect(try await restored.node.records.read(type: "Patient", id: first).row.version == 1)
+        #expect(try await restored.node.patient(first).row.version == 1)
         _ = try await write(restored, "Third")
         try await restored.stop()
         let after = try FileManager.default.subpathsOfDirectory(atPath: disks)
@@ -271,8 +270,7 @@ struct BackupTests {
         let restored = try restore(folder, to: "restored").path
         for _ in 0..<2 {
             let again = try await TestNode(restored)
-            #expect(
-                try await again.node.records.read(type: "Patient", id: first).row.version == 1)
+            #expect(try await again.node.patient(first).row.version == 1)
             try await again.stop()
         }
     }
@@ -388,7 +386,13 @@ struct BackupTests {
         try await node.stop()
         try FileManager.default.removeItem(atPath: data)
         let restored = try await TestNode(try restore(folder, to: "node").path)
-        #expect(try await !restored.node.records.read(type: "Patient", id: id).content.isEmpty)
+        #expect(try await !restored.node.patient(id).content.isEmpty)
         try await restored.stop()
+    }
+}
+
+extension CairnNode {
+    fileprivate func patient(_ id: String) async throws -> StoredVersion {
+        try await records.read(type: "Patient", id: id, for: .rule)
     }
 }

@@ -82,10 +82,10 @@ struct EscrowTests {
         try await TwoNodes.eventually("it knows what was erased") {
             restored.node.sealedRecords == nil
         }
-        let read = try await restored.node.records.read(type: "Patient", id: kept)
+        let read = try await restored.node.records.read(type: "Patient", id: kept, for: .rule)
         #expect(String(decoding: read.content, as: UTF8.self).contains("Kept"))
         await #expect {
-            try await restored.node.records.read(type: "Patient", id: erased)
+            try await restored.node.records.read(type: "Patient", id: erased, for: .rule)
         } throws: {
             ($0 as? NodeError)?.code == .gone
         }
@@ -338,7 +338,9 @@ struct EscrowTests {
         #expect(throws: NodeError.self) { try restore.run(passphrase: "") }
         _ = try restore.run(offline: key)
         let restored = try await TestNode(directory.path)
-        #expect(try await !restored.node.records.read(type: "Patient", id: id).content.isEmpty)
+        #expect(
+            try await !restored.node.records.read(type: "Patient", id: id, for: .rule).content
+                .isEmpty)
         try await restored.stop()
     }
 }

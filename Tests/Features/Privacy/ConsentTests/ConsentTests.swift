@@ -199,7 +199,8 @@ struct ConsentTests {
         let clerk = try await Speaking(.registrationClerk, at: hospital)
         let nurse = try await Speaking(.nurse, at: hospital)
         let patient = try await hospital.put("Patient", "41", ada.identifier)
-        let subject = try await hospital.records.read(type: "Patient", id: "41").sidecar.patient
+        let subject = try await hospital.records.read(type: "Patient", id: "41", for: .rule).sidecar
+            .patient
         let data = AccessedData(record: patient, type: "Patient", subject: subject, dataMs: 0)
         #expect(try Self.step(data, .nurse, at: hospital) == .ownCare)
 

@@ -209,7 +209,7 @@ extension Story {
             }
             let rows = try records.compactMap { try node.records.index.current(record: $0) }
             #expect(!rows.isEmpty)
-            for stored in try await node.records.open(rows.filter { !$0.deleted }) {
+            for stored in try await node.records.open(rows.filter { !$0.deleted }, for: .rule) {
                 expectNone(of: erased, in: stored.content, "the \(place)'s \(stored.row.reference)")
             }
         }

@@ -122,7 +122,7 @@ struct ReleaseAnswerTests {
         }
         try await name(#"{"url":"\#(file)"}"#)
         let source = Digest.sha256([1])
-        let patient = try await hospital.records.read(type: "Patient", id: "41")
+        let patient = try await hospital.records.read(type: "Patient", id: "41", for: .rule)
         try hospital.node.access.rules.put(
             [AccessRule(.objection, source: source, .init(.anyone))], from: source,
             about: try required(patient.sidecar.patient))

@@ -86,7 +86,7 @@ struct ReleaseTests {
         let reader = try access.reader(request, trail, party.records)
         #expect(try await reader.access.releases.all(shownTo: reader).count == 1)
         try await trail.settle(request)
-        let stored = try await party.records.read(type: "Observation", id: "\(record)")
+        let stored = try await party.records.read(type: "Observation", id: "\(record)", for: .rule)
         let subject = try required(stored.sidecar.patient)
         return try access.log.receipts(of: subject, newest: 1).receipts.first?.kind
     }
@@ -147,7 +147,8 @@ struct ReleaseTests {
         test = try await TestNode(folder.path)
         hospital = try SharingParty(test.node, test.caller)
         ada = Speaking(ada, at: hospital)
-        let stored = try await hospital.records.read(type: "Observation", id: "\(record)")
+        let stored = try await hospital.records.read(
+            type: "Observation", id: "\(record)", for: .rule)
         #expect(try await Self.fetch(id, at: hospital) == stored.served())
         #expect(try await Self.refusal(id, at: hospital) == .gone)
         #expect(try await Self.inbox(ada).contains(.read))
@@ -211,7 +212,7 @@ struct ReleaseTests {
     private static func manyReadsHideNothing(
         of ada: Speaking, at hospital: SharingParty
     ) async throws {
-        let patient = try await hospital.records.read(type: "Patient", id: "41")
+        let patient = try await hospital.records.read(type: "Patient", id: "41", for: .rule)
         var read = AccessNote(.opening, of: patient.sidecar.patient, nil)
         let reads: [(AccessStep, Int)] = [(.ownCare, 1), (.own, 500), (.ownCare, 500)]
         for (step, count) in reads {
@@ -298,7 +299,7 @@ struct ReleaseTests {
         var rule = AccessRule(.objection, source: source, .init(.anyone))
         // The end of 2019.
         rule.provision.dataUntilMs = 1_577_836_799_999
-        let patient = try await hospital.records.read(type: "Patient", id: "41")
+        let patient = try await hospital.records.read(type: "Patient", id: "41", for: .rule)
         try hospital.node.access.rules.put(
             [rule], from: source, about: try required(patient.sidecar.patient))
         #expect(try await Self.refusal(asked[0], at: hospital) == .forbidden)

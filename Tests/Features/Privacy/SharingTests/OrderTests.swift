@@ -200,7 +200,7 @@ struct OrderTests {
             #","identifier":[{"system":"urn:cairn:member","value":"\#(laboratory.member)"}]"#)
         try await hospital.put("Patient", "41")
         try await hospital.put("Observation", "o", Self.finding("Patient/41"))
-        let read = try await hospital.records.read(type: "Patient", id: "41")
+        let read = try await hospital.records.read(type: "Patient", id: "41", for: .rule)
         let person = hospital.caller.person
         let source = Digest.sha256(person.bytes)
         try hospital.node.access.rules.put(

@@ -221,7 +221,7 @@ struct SharedFilesTests {
         var batch = try await hospital.node.sharing.sender.answer(Wire.encode(progress), to: peer)
 
         let row = try required(hospital.records.index.version(record: patient, 1))
-        let sidecar = try await hospital.records.open(row).sidecar
+        let sidecar = try await hospital.records.open(row, for: .rule).sidecar
         var beside = WireSharedSidecar()
         beside.type = "CareTeam"
         beside.form = UInt32(Sidecar.Form.raw.rawValue)
@@ -259,7 +259,7 @@ struct SharedFilesTests {
         var batch = try await hospital.node.sharing.sender.answer(Wire.encode(progress), to: peer)
 
         let row = try required(hospital.records.index.version(record: patient, 1))
-        let sidecar = try await hospital.records.open(row).sidecar
+        let sidecar = try await hospital.records.open(row, for: .rule).sidecar
         var beside = WireSharedSidecar()
         beside.type = "Patient"
         beside.form = UInt32(Sidecar.Form.fhirJSON.rawValue)

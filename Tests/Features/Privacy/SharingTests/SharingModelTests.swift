@@ -29,7 +29,7 @@ struct SharingModelTests {
         try await visit("in-progress")
         var shared: [String] = []
         for id in ["treated", "other"] {
-            let patient = try await hospital.records.read(type: "Patient", id: id).row
+            let patient = try await hospital.records.read(type: "Patient", id: id, for: .rule).row
             do {
                 try test.node.access.requireMayShare(patient, by: test.caller)
                 shared.append(id)

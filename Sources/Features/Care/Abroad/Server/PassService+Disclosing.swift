@@ -56,7 +56,7 @@ extension PassService {
     /// The patient's and the signer's ids on this ledger, as text and as the bytes that name a
     /// transaction's author. They stay in this network.
     private func personIDs(_ grant: PassGrant) async throws -> Set<Data> {
-        let patient = try await access.records.open(grant.patient.row).parsed()
+        let patient = try await access.records.open(grant.patient.row, for: .rule).parsed()
         let persons = patient.identifiers.compactMap(\.person) + [grant.account.person]
         return Set(persons.flatMap { [Data("\($0)".utf8), Data($0.bytes)] })
     }

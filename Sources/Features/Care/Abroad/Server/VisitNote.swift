@@ -35,7 +35,8 @@ extension PassService {
             guard try access.state.erasure(of: filed.record) == nil,
                 let row = try access.records.index.version(record: filed.record, filed.version)
             else { continue }
-            let note = VisitNote(resource: try await access.records.open(row).parsed())
+            let note = VisitNote(
+                resource: try await access.records.open(row, for: .delivery).parsed())
             sent.append(
                 SentNote(
                     number: number, author: note.author, text: note.text,
@@ -73,7 +74,9 @@ extension PassService {
             let classes = pass.shown | (former?.data.sensitivity.bits ?? 0)
             var date = Instant.format(Int64(clamping: access.clock()))
             if let former {
-                date = try await access.records.open(former.row).parsed()["date"]?.string ?? date
+                date =
+                    try await access.records.open(former.row, for: .rewrite).parsed()["date"]?
+                    .string ?? date
             }
             let resource = try document(draft, classes: classes).adding([
                 "id": id, "subject": JSONObject.reference(grant.patient.row.reference),

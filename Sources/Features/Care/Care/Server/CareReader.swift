@@ -31,7 +31,7 @@ struct CareReader: RouteHandler {
     func unaudited(_ type: String, _ clauses: [IndexClause]) async throws -> [CareRecord] {
         let query = IndexQuery(type: type, clauses: clauses + [CopyMark.absent], limit: .max)
         return try await records.open(
-            records.index.rows(query, in: .whole).map(\.row), isDecided: true
+            records.index.rows(query, in: .whole).map(\.row), for: .rule, isDecided: true
         ).map { try CareRecord($0) }
     }
 

@@ -71,7 +71,7 @@ final class CareService: RecordNoticeSource {
         where row.version < record.stored.row.version && !row.deleted {
             let stored: StoredVersion? = await FailureLog.attempt("reading an earlier appointment")
             {
-                try await records.open(row, isDecided: true)
+                try await records.open(row, for: .rule, isDecided: true)
             }
             guard let stored, stored.sidecar.patient == record.stored.sidecar.patient else { break }
             let older = try CareRecord(stored)

@@ -93,7 +93,7 @@ struct PatientSections: CareHandler {
             limit: Self.locationsMax)
         let rows = try records.index.rows(query, in: .whole).map(\.row)
         guard rows.count < Self.locationsMax else { return true }
-        return try await records.open(rows, isDecided: true).contains {
+        return try await records.open(rows, for: .bookkeeping, isDecided: true).contains {
             try $0.parsed()["physicalType"]?.hasCode(["bd"]) == true
         }
     }

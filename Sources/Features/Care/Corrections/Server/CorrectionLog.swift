@@ -158,21 +158,23 @@ final class CorrectionLog: Sendable {
 
     /// The versions that a Provenance is about.
     private func targets(of provenance: VersionRow) async throws -> [VersionRow] {
-        try await access.records.open(provenance).parsed().references("target").compactMap {
-            guard case .relative(let type, let id, let version?)? = $0.target,
-                let number = UInt32(version), let found = try index.found(type: type, fhirID: id),
-                found.data.share == nil
-            else { return nil }
-            return try index.version(record: found.row.record, number)
-        }
+        try await access.records.open(provenance, for: .rule).parsed().references("target")
+            .compactMap {
+                guard case .relative(let type, let id, let version?)? = $0.target,
+                    let number = UInt32(version),
+                    let found = try index.found(type: type, fhirID: id),
+                    found.data.share == nil
+                else { return nil }
+                return try index.version(record: found.row.record, number)
+            }
     }
 
     private func event(_ row: VersionRow, nowMs: UInt64) async throws -> Event? {
         guard let former = try index.version(record: row.record, row.version - 1), !former.deleted,
-            let subject = try await access.records.open(former).sidecar.patient,
+            let subject = try await access.records.open(former, for: .rule).sidecar.patient,
             let patient = try index.patient(ofSubject: subject)
         else { return nil }
-        let stored = try await access.records.open(row)
+        let stored = try await access.records.open(row, for: .rule)
         let correction: Correction =
             try stored.sidecar.patient != subject
             ? .move : stored.parsed().isEnteredInError ? .error : .amend

@@ -126,7 +126,7 @@ final class CorrectionRequests: Sendable {
             !Correction.all(for: found.row.type).isEmpty,
             let patient = try index.patient(ofSubject: found.data.subject)
         else { throw NodeError(.notFound, "there is no such record to correct") }
-        let sidecar = try await access.records.open(found.row).sidecar
+        let sidecar = try await access.records.open(found.row, for: .rule).sidecar
         let content = CorrectionRequest.Content(
             id: "\(asked.id)", record: "\(asked.record)", person: "\(asked.person)",
             text: asked.content.text, atMs: access.clock(), patient: "\(patient.record)",

@@ -89,7 +89,8 @@ struct Corrector {
     }
 
     func plausibility() async throws -> Plausibility {
-        Plausibility(node.access, patient: try await node.records.open(patient).parsed())
+        Plausibility(
+            node.access, patient: try await node.records.open(patient, for: .rule).parsed())
     }
 
     /// Refuses a correction of a version that is no longer the newest.
@@ -198,8 +199,8 @@ struct Corrector {
             }
             all += reasons
             let words = Reassignment.words(
-                of: try await node.records.open(patient).parsed(),
-                besides: try await node.records.open(target).parsed())
+                of: try await node.records.open(patient, for: .rewrite).parsed(),
+                besides: try await node.records.open(target, for: .rewrite).parsed())
             let move = Reassignment(
                 index: node.records.index, wrong: wrong, patient: target,
                 moving: Set(all.map(\.row.reference)), words: words)

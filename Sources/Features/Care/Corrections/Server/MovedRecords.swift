@@ -94,11 +94,12 @@ struct MovedRecords: MoveRule {
         guard let wrong = try index.patient(ofSubject: former) else { return nil }
         let right = try index.patient(ofSubject: subject)
         var own: JSONView?
-        if let right { own = try await records.open(right).parsed() }
+        if let right { own = try await records.open(right, for: .rewrite).parsed() }
         return Reassignment(
             index: index, wrong: former, patient: right, moving: moving.union([before.reference]),
-            words: Reassignment.words(of: try await records.open(wrong).parsed(), besides: own),
-            earlier: Set(try await records.open(before).parsed().strings))
+            words: Reassignment.words(
+                of: try await records.open(wrong, for: .rewrite).parsed(), besides: own),
+            earlier: Set(try await records.open(before, for: .rewrite).parsed().strings))
     }
 
     /// If a move kept details of the former patient, the entries of a version without them, and of
@@ -117,11 +118,11 @@ struct MovedRecords: MoveRule {
             ),
             let move = try await reassignment(after: before, from: former, to: subject),
             let patient = move.patient,
-            try !move.remnants(in: try await records.open(first).parsed()).isEmpty
+            try !move.remnants(in: try await records.open(first, for: .rewrite).parsed()).isEmpty
         else { return [] }
         var entries: [JSONObject] = []
         if !row.deleted {
-            let resource = try await records.open(row).parsed()
+            let resource = try await records.open(row, for: .rewrite).parsed()
             if try !move.remnants(in: resource).isEmpty {
                 entries.append(Corrector.entry(row, try move.cleaned(resource)))
             }
@@ -177,8 +178,8 @@ extension MovedRecords: RecordMover {
         let rows = all.map(\.row)
         let caller = reader.request.caller
         let words = Reassignment.words(
-            of: try await records.open(former).parsed(),
-            besides: try await records.open(patient).parsed())
+            of: try await records.open(former, for: .rewrite).parsed(),
+            besides: try await records.open(patient, for: .rewrite).parsed())
         let moving = Set(rows.map(\.reference))
         var entries = try all.map {
             let move = Reassignment(

@@ -42,7 +42,8 @@ struct VisitRecords {
             guard let id = reference.id(ofType: "Appointment"),
                 let found = try index.found(type: "Appointment", fhirID: id), !found.row.deleted,
                 found.data.subject == visit.sidecar.patient,
-                try await reader.records.open(found.row).parsed()["status"]?.string == "fulfilled"
+                try await reader.records.open(found.row, for: .rewrite).parsed()["status"]?.string
+                    == "fulfilled"
             else { continue }
             if try reader.corrections.readable(found.row.record) != nil,
                 try reader.corrections.mayCorrect(found.row)
@@ -65,7 +66,7 @@ struct VisitRecords {
         let names = Set(([visit.row] + orders).map(\.reference))
         for type in ["AllergyIntolerance", "Immunization", "Specimen"] {
             for found in try find(type, CopyMark.absent) {
-                let resource = try await reader.records.open(found.row).parsed()
+                let resource = try await reader.records.open(found.row, for: .rewrite).parsed()
                 let links = resource.references("encounter") + resource.references("request")
                 if links.contains(where: { names.contains($0.literal ?? "") }) { all.append(found) }
             }
@@ -87,7 +88,7 @@ struct VisitRecords {
             left.append("\(title) stays with this patient." + (isKnown ? " " + obstacle : ""))
         } else if isKnown, try reader.corrections.mayCorrect(row) {
             going.append(try await reader.read(type: row.type, id: row.fhirID))
-        } else if try await !reader.records.open(row).parsed().isEnteredInError {
+        } else if try await !reader.records.open(row, for: .rule).parsed().isEnteredInError {
             throw NodeError(
                 .forbidden, "this visit has records that you may not correct",
                 hint: "ask the doctor who saw the patient to correct it")

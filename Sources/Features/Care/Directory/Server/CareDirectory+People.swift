@@ -199,7 +199,8 @@ extension CareDirectory {
             }
         let some = Array(rows.prefix(try await records.fitting(rows, nil)))
         let now = Int64(clamping: records.clock())
-        return try await records.open(some, isDecided: true).compactMap { stored in
+        return try await records.open(some, for: .bookkeeping, isDecided: true).compactMap {
+            stored in
             let team = try stored.parsed()
             // A team that names an encounter belongs to a patient, too.
             guard team["subject"] == nil, team["encounter"] == nil else { return nil }

@@ -150,7 +150,7 @@ final class CriticalResults: ResultSource {
         // One damaged record must not hide the others.
         func open(_ row: VersionRow) async throws -> StoredVersion? {
             do {
-                return try await access.records.open([row], isDecided: true).first
+                return try await access.records.open([row], for: .rule, isDecided: true).first
             } catch let error as NodeError where error.isOfOne(since: start) {
                 isComplete = false
                 return nil
@@ -193,7 +193,9 @@ final class CriticalResults: ResultSource {
                     try access.records.index.found(type: "ServiceRequest", fhirID: id)
                 }
             guard let found, !found.row.deleted,
-                let stored = try await access.records.open([found.row], isDecided: true).first
+                let stored = try await access.records.open(
+                    [found.row], for: .decided, isDecided: true
+                ).first
             else { continue }
             let order = try Order(stored, access.testCatalogue)
             if !order.departments.isEmpty { return order }

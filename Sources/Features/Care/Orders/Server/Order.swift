@@ -75,7 +75,7 @@ struct Order {
             return person
         }
         let first = try records.index.version(record: stored.row.record, 1) ?? stored.row
-        return try await records.open(first).sidecar.author
+        return try await records.open(first, for: .rule).sidecar.author
     }
 }
 

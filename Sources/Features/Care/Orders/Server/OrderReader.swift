@@ -112,7 +112,8 @@ package struct OrderReader: Sendable {
         var isWhole = found.count < Self.imagingOrdersMax
         for one in found.reversed() {
             do {
-                let order = try Order(try await records.open(one.row, isDecided: true), catalogue)
+                let order = try Order(
+                    try await records.open(one.row, for: .decided, isDecided: true), catalogue)
                 guard order.departments.contains(.radiology), try isPerformedHere(order) else {
                     continue
                 }

@@ -28,7 +28,9 @@ struct ResultParser {
         let row = try row(ofPatient: resource.reference("subject")?.id(ofType: "Patient"))
         if let row, patients[row] == nil {
             // Without the Patient, the sender's flag and the limits for all ages still apply.
-            do { patients[row] = try await records.open(row, isDecided: true).parsed() } catch {
+            do {
+                patients[row] = try await records.open(row, for: .rule, isDecided: true).parsed()
+            } catch {
                 FailureLog.note("reading a result's patient", error)
             }
         }

@@ -215,7 +215,7 @@ final class ResultTracker: Sendable {
             next.results[key] = known
         } else {
             next.results[key] = await reading(&next) {
-                let part = try await access.part(records.open(row, isDecided: true))
+                let part = try await access.part(records.open(row, for: .rule, isDecided: true))
                 return ResultFacts(
                     orderIDs: part.orderIDs, valueIDs: part.valueIDs, isCritical: part.isCritical,
                     isPlaceholder: part.isPlaceholder)
@@ -233,7 +233,8 @@ final class ResultTracker: Sendable {
         } else {
             next.orders[key] = await reading(&next) {
                 let order = try Order(
-                    await records.open(found.row, isDecided: true), access.testCatalogue)
+                    await records.open(found.row, for: .rule, isDecided: true), access.testCatalogue
+                )
                 return try OrderFacts(
                     requester: await order.requester(in: records), acknowledged: order.acknowledged,
                     isTest: !order.departments.isEmpty,

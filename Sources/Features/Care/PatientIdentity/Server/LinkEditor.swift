@@ -162,7 +162,7 @@ package struct LinkEditor {
 
     private func activeBeforeMerge(_ patient: ShownPatient) async throws -> Bool? {
         for row in try records.index.history(record: patient.patient.record) where !row.deleted {
-            let version = try await records.open(row).parsed()
+            let version = try await records.open(row, for: .rewrite).parsed()
             if Registration(version).replacedBy.isEmpty { return version["active"]?.bool }
         }
         return true

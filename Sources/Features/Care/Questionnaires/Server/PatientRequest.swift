@@ -1,5 +1,4 @@
 import CairnKit
-import Consent
 import Terminology
 
 /// A Task that asks a patient to fill in a questionnaire.

@@ -78,7 +78,7 @@ package struct DocumentHistory {
         }
         documents.sort { $0.order < $1.order }
         for old in documents where moved?.replaces(old.lineage, isNewer: true) == true {
-            let record = try ReconciledRecord(try await records.open(old.row))
+            let record = try ReconciledRecord(try await records.open(old.row, for: .rewrite))
             if record.withdrawal == .replaced { restored.append(record.reference) }
         }
         relateDocuments()
@@ -90,7 +90,8 @@ package struct DocumentHistory {
                 found.data.subject.map(subjects.contains) == true,
                 !isSettled || found.row.version > 1
             else { continue }
-            entries[reference] = try ReconciledRecord(try await records.open(found.row))
+            entries[reference] = try ReconciledRecord(
+                try await records.open(found.row, for: .rewrite))
         }
         let known = entries.mapValues(EntryIdentity.init)
         identities = documents.map {

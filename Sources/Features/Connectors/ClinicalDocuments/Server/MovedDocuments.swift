@@ -24,7 +24,7 @@ struct MovedDocuments: MoveRule {
             let intake = access.services.all(IntakeService.self).first
         else { return }
         let former = try records.moves.formerPatients(of: found)
-        let isRetracted = try await records.open(found.row).parsed().isRetracted
+        let isRetracted = try await records.open(found.row, for: .rewrite).parsed().isRetracted
         var restoring: [Identifier: [String]] = [:]
         for (subject, row) in former {
             restoring[subject] = try await ReplacementChain(records).superseded(

@@ -18,13 +18,13 @@ struct ReplacementChain {
         var parents = [VersionRow]()
         while let row = misfiled.popLast() {
             guard try await documents(["replaces"], row, of: subject).isEmpty else { continue }
-            for id in try await records.open(row).parsed().targets(["replaces"]) {
+            for id in try await records.open(row, for: .rewrite).parsed().targets(["replaces"]) {
                 guard let parent = try index.found(type: row.type, fhirID: id), !parent.row.deleted,
                     parent.data.share == nil, seen.insert(parent.row.record).inserted
                 else { continue }
                 if let former = try records.moves.formerPatients(of: parent)[subject] {
                     misfiled.append(former)
-                } else if try await records.open(parent.row).parsed().isRetracted {
+                } else if try await records.open(parent.row, for: .rewrite).parsed().isRetracted {
                     misfiled.append(parent.row)
                 } else if try await documents(["replaces"], parent.row, of: subject).isEmpty {
                     parents.append(parent.row)
@@ -54,7 +54,7 @@ struct ReplacementChain {
         for found in try index.rows(query, in: .whole)
         where try found.data.share == nil && records.moves.formerPatients(of: found)[subject] == nil
         {
-            let json = try await records.open(found.row).parsed()
+            let json = try await records.open(found.row, for: .rewrite).parsed()
             if !json.isRetracted, json.targets(codes).contains(target.fhirID) {
                 rows.append(found.row)
             }

@@ -24,12 +24,12 @@ struct StoredDocument {
         // A submitted document has its entries and its lineage in a Provenance.
         let notes = isImported ? [] : try records.index.provenances("entity", row)
         guard isImported || !notes.isEmpty else { return nil }
-        let json = try await records.open(row).parsed()
+        let json = try await records.open(row, for: .rewrite).parsed()
         var stored = DocumentLineage(in: json)
         var entries =
             isImported ? json["context"]?.references("related").compactMap(\.literal) ?? [] : []
         for note in notes where !note.row.deleted {
-            let provenance = try await records.open(note.row).parsed()
+            let provenance = try await records.open(note.row, for: .rewrite).parsed()
             stored = stored ?? DocumentLineage(in: provenance)
             entries += provenance.references("target").compactMap(\.literal)
                 .filter { $0.contains("/" + Records.entryPrefix) }

@@ -19,7 +19,7 @@ extension DocumentImporter {
         }
         guard let row = try document.ownReferences.first.flatMap(stored) else { return [] }
         // Some senders give each summary of a patient the same ids.
-        let composition = try await reader.records.open(row).parsed()
+        let composition = try await reader.records.open(row, for: .rewrite).parsed()
         guard composition["date"]?.string == document.date else { return [] }
         return try document.ownReferences.filter { try stored($0) != nil }
     }

@@ -86,7 +86,7 @@ final class AlertNotices: UrgentNoticeSource {
     private func author(of row: VersionRow) async -> Identifier? {
         if let author = authors.withLock({ $0[row.record] }) { return author }
         let author = await FailureLog.attempt("reading the author of a device alert") {
-            try await access.records.open(row).sidecar.author
+            try await access.records.open(row, for: .rule).sidecar.author
         }
         authors.withLock { $0[row.record] = author }
         return author

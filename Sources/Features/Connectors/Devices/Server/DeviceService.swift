@@ -28,7 +28,7 @@ final class DeviceService: Sendable {
     /// Reads a device for the node's own use. Nothing from it is shown to a user.
     func enrolled(_ id: String) async throws -> EnrolledDevice? {
         guard let row = try records.index.current(type: "Device", fhirID: id), !row.deleted,
-            let device = try EnrolledDevice(try await records.open(row))
+            let device = try EnrolledDevice(try await records.open(row, for: .rule))
         else { return nil }
         return try await revocations.applied(to: device)
     }

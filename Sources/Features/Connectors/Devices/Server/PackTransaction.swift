@@ -101,7 +101,8 @@ struct PackTransaction {
     private func stored(_ id: String) async throws -> ReadingSummary {
         guard let row = try records.index.current(type: "Observation", fhirID: id), !row.deleted
         else { return ReadingSummary() }
-        return Series.summary(in: try await records.open(row).parsed()) ?? ReadingSummary()
+        return Series.summary(in: try await records.open(row, for: .rewrite).parsed())
+            ?? ReadingSummary()
     }
 
     var observationCount: Int { observations.count }

@@ -30,7 +30,7 @@ final class Revocations: Sendable {
 
     private func isActive(_ row: VersionRow, for patient: String) async throws -> Bool {
         guard !row.deleted else { return false }
-        let device = try await records.open(row).parsed()
+        let device = try await records.open(row, for: .rule).parsed()
         return device.hasActiveStatus && device.reference("patient")?.literal == patient
     }
 }

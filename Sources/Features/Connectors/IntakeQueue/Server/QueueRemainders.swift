@@ -60,7 +60,7 @@ struct QueueRemainders: ErasureParticipant, RemainderSource {
             let subject = found.data.subject,
             let row = try records.index.history(record: record).first(where: { !$0.deleted })
         else { return }
-        let patient = try await records.open(row).parsed()
+        let patient = try await records.open(row, for: .rewrite).parsed()
         var ids: [String] = []
         for item in try await worker.unfiled()
         where try await worker.mayBe(item.row, about: patient) {

@@ -51,7 +51,7 @@ struct ExportLines {
             bytes +=
                 row.deleted
                 ? Self.deletion(of: row)
-                : try line(of: await records.open(row, isDecided: true)).bytes
+                : try line(of: await records.open(row, for: .decided, isDecided: true)).bytes
             count += 1
         }
         return (bytes, count)

@@ -140,7 +140,7 @@ final class ExportRun {
         -> StoredVersion?
     {
         do {
-            return try await access.records.open([row], isDecided: true).first
+            return try await access.records.open([row], for: .decided, isDecided: true).first
         } catch let error as NodeError where error.isOfOne(since: start) {
             unreadable[row.type, default: 0] += 1
             return nil

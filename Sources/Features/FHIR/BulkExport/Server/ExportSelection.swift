@@ -117,7 +117,7 @@ struct ExportSelection {
         guard !compartments.isEmpty,
             let last = try index.history(record: found.row.record).first(where: { !$0.deleted }),
             last.type != "Binary",
-            let stored = try await records.open([last], isDecided: true).first
+            let stored = try await records.open([last], for: .rule, isDecided: true).first
         else { return false }
         return IndexClause.any(compartment(last.type, of: Array(compartments)))
             .holds(for: SearchIndexer.entries(of: try stored.parsed()))

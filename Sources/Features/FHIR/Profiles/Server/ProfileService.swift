@@ -127,7 +127,9 @@ final class ProfileService: CanonicalSource, ProfileSource {
         }
         let rows = try storedRows().sorted { $0.lastUpdatedMs > $1.lastUpdatedMs }
         for row in rows { next.stored[row] = known.stored[row] }
-        for version in try await records.open(rows.filter { next.stored[$0] == nil }) {
+        for version in try await records.open(
+            rows.filter { next.stored[$0] == nil }, for: .bookkeeping)
+        {
             next.stored[version.row] = try version.parsed()
         }
         let library = try ProfileLibrary(

@@ -21,7 +21,7 @@ struct CaseEraser: InsurancePart {
         let claim = try JSONDocument(parsing: stored.content).root
         var subjects = [claim["patient"]]
         for found in try insurance.discloser.cited(by: claim, reader).compactMap(\.found) {
-            let content = try await records.open(found.row).content
+            let content = try await records.open(found.row, for: .rewrite).content
             subjects.append(try JSONDocument(parsing: content).root["subject"])
         }
         let patients = subjects.compactMap {

@@ -88,7 +88,9 @@ struct CaseStore: Sendable {
             }
             row = earlier
         }
-        guard let stored = try await records.open([row]).first else { return nil }
+        guard let stored = try await records.open([row], for: .bookkeeping).first else {
+            return nil
+        }
         let cipherKey = try key.cipherKey
         guard let text = try JSONDocument(parsing: stored.content).root["data"]?.string,
             let box = try? AES.GCM.SealedBox(combined: Data(base64Encoded: text) ?? Data()),

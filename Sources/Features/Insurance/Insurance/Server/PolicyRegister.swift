@@ -148,7 +148,7 @@ struct PolicyRegister: InsurancePart {
             let row = try Identifier(entry.record).flatMap(records.index.current(record:)),
             !row.deleted
         else { return }
-        let stored = try await records.open(row)
+        let stored = try await records.open(row, for: .rewrite)
         let coverage = try JSONDocument(parsing: stored.content).root
         let status = [.active: "active", .ended: "cancelled"][policy.status] ?? "draft"
         if coverage["status"]?.string != status {
@@ -174,7 +174,10 @@ struct PolicyRegister: InsurancePart {
     private func patient(_ subject: Identifier?) async throws -> (id: String, json: JSONView)? {
         let rows = try subject.map { try records.index.records(ofSubject: $0, type: "Patient") }
         guard let row = rows?.first(where: { !$0.deleted }) else { return nil }
-        return (row.fhirID, try JSONDocument(parsing: try await records.open(row).content).root)
+        return (
+            row.fhirID,
+            try JSONDocument(parsing: try await records.open(row, for: .delivery).content).root
+        )
     }
 
     // MARK: At the insurer

@@ -59,7 +59,8 @@ extension Invitations: MemberCallHandler {
         guard let record = invitation.patient, let row = try records.index.current(record: record),
             !row.deleted
         else { throw Invitation.refusal(translatable("this invitation was withdrawn")) }
-        let likeness = patient.details.likeness(to: try await records.open(row).parsed())
+        let likeness = patient.details.likeness(
+            to: try await records.open(row, for: .rule).parsed())
         let isForWard =
             try invitation.purpose != .patient
             && !records.resources("Patient", ofPerson: invitation.person).contains {

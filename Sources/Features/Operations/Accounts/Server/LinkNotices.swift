@@ -16,7 +16,7 @@ struct LinkNotices: RecordNoticeSource, AccountLinkObserver, PrimaryWorker {
                     == true
             else { return }
             try await invitations.notify(
-                records.open(link.patient).parsed(), .given, account: link.person)
+                records.open(link.patient, for: .rule).parsed(), .given, account: link.person)
         }
     }
 
@@ -33,7 +33,7 @@ struct LinkNotices: RecordNoticeSource, AccountLinkObserver, PrimaryWorker {
                 // Every version counts, since a link may have been removed to hide it.
                 for version in try records.index.history(record: row.record).reversed()
                 where !version.deleted {
-                    let json = try await records.open(version).parsed()
+                    let json = try await records.open(version, for: .rule).parsed()
                     guard row == patient || Guardianship(json) != nil else { continue }
                     notices += json.identifiers.compactMap(\.person).filter {
                         known.insert($0).inserted

@@ -166,7 +166,7 @@ struct Checklist: RouteHandler {
 
     private func beds() async throws -> Check {
         let rows = try active("Location", "status", "active", limit: .max)
-        let count = try await records.open(rows, isDecided: true).count {
+        let count = try await records.open(rows, for: .bookkeeping, isDecided: true).count {
             try $0.parsed()["physicalType"]?.hasCode(["bd"]) == true
         }
         return count == 0

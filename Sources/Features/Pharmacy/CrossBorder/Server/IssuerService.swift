@@ -166,7 +166,7 @@ final class IssuerService: BridgeCallHandler {
         }
         // Only what the pharmacy sent goes back, whatever staff have added since.
         let first = try records.index.version(record: stored.row.record, 1) ?? stored.row
-        let json = try await records.open(first).parsed()
+        let json = try await records.open(first, for: .delivery).parsed()
         let quantity = json.quantity("quantity")
         return DispenseDetails(
             product: json["medicationCodeableConcept"]?.concept ?? "",
@@ -196,7 +196,7 @@ final class IssuerService: BridgeCallHandler {
             let row = try records.index.current(type: Self.type, fhirID: Self.fhirID(id)),
             !row.deleted, try records.state.erasure(of: row.record) == nil
         else { return nil }
-        let stored = try await records.open(row)
+        let stored = try await records.open(row, for: .rewrite)
         let statuses: [WireForeignFill.Stage: String] = [
             .dispensed: "completed", .released: "cancelled", .undone: RecordStatus.enteredInError,
             .unknown: "unknown",
@@ -215,7 +215,7 @@ final class IssuerService: BridgeCallHandler {
             type: Self.type, id: row.fhirID,
             body: json.setting(["status": status, "whenHandedOver": time]).bytes, ifMatch: row.etag,
             WriteRequest(caller: author, reader: nil))
-        return try await records.open(written.row ?? row)
+        return try await records.open(written.row ?? row, for: .rewrite)
     }
 
     /// For whom the node writes: the prescriber, or a colleague if they have left or are suspended.

@@ -77,7 +77,7 @@ extension RecallService: RecordNoticeSource {
         }
         guard caller.holds(.practitioner) else { return notices }
         for row in try ForeignRecall.current([CopyMark.absent], reader, nowMs: nowMs).map(\.row) {
-            let sources = try await access.records.open(row).parsed()
+            let sources = try await access.records.open(row, for: .rule).parsed()
                 .references("authorizingPrescription")
             guard let id = sources.first?.id(ofType: "MedicationRequest") else { continue }
             let atMs = UInt64(clamping: row.lastUpdatedMs)

@@ -129,7 +129,8 @@ extension EventRepository {
                 {
                     continue
                 }
-                let batch = try EventBatch(try RepositoryRecord.unwrap(try await records.open(row)))
+                let batch = try EventBatch(
+                    try RepositoryRecord.unwrap(try await records.open(row, for: .bookkeeping)))
                 guard visit(batch, row) else { return }
             }
             plan.cursor = found.nextCursor

@@ -156,7 +156,7 @@ package final class EventRepository: Sendable {
                 .notFound, "there is no capture job with this ID",
                 hint: "GET /epcis/capture lists them")
         }
-        return try RepositoryRecord.unwrap(try await records.open(row))
+        return try RepositoryRecord.unwrap(try await records.open(row, for: .bookkeeping))
     }
 
     /// A page of jobs, newest first.
@@ -170,7 +170,8 @@ package final class EventRepository: Sendable {
         } catch IndexError.cursorUnusable {
             throw NodeError.badPageToken
         }
-        let stored = try await records.open(try page.rows.map { try records.index.found($0).row })
+        let stored = try await records.open(
+            try page.rows.map { try records.index.found($0).row }, for: .bookkeeping)
         return (try stored.map(RepositoryRecord.unwrap), page.next)
     }
 }

@@ -192,7 +192,8 @@ extension PrescriptionHandler {
             guard let answer = answers.first(where: { $0.record == stored.row.record })
             else { continue }
             let order = try MedicationOrder(try stored.served())
-            let referred = order.concept == nil ? try await records.medicine(of: stored)?.name : nil
+            let referred =
+                order.concept == nil ? try await reader.forPeople().medicine(of: stored) : nil
             let view = PrescriptionView(
                 id: answer.id, order: order,
                 concept: try order.concept

@@ -332,7 +332,7 @@ final class Issuer: Sendable {
             throw MedicationOrder.unfit(
                 "is for a Patient who is not registered here", "correct its subject")
         }
-        return try await records.open(row)
+        return try await records.open(row, for: .delivery)
     }
 
     /// The CodeableConcept of the medicine, however it is named.
@@ -353,7 +353,9 @@ final class Issuer: Sendable {
         let signedMs = source.stored.row.lastUpdatedMs
         guard let row = history.first(where: { $0.lastUpdatedMs <= signedMs }) ?? history.last
         else { return nil }
-        return try await records.open(row).parsed()["code"].map { Array($0.rawBytes) }
+        return try await records.open(row, for: .delivery).parsed()["code"].map {
+            Array($0.rawBytes)
+        }
     }
 
     /// The name in a person's Practitioner, if they have one. One that does not open holds up no
@@ -363,7 +365,7 @@ final class Issuer: Sendable {
             return nil
         }
         do {
-            return try await records.open(row).parsed()["name"]?.humanName
+            return try await records.open(row, for: .bookkeeping).parsed()["name"]?.humanName
         } catch let error as NodeError {
             FailureLog.note("reading a practitioner's name", error)
             return nil

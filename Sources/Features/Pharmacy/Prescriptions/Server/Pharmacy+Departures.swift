@@ -43,7 +43,7 @@ extension Pharmacy: DepartureSource {
             let prescriber = Identifier(memo.prescriber)
         else { return nil }
         let dispense = try await records.read(
-            type: DispenseRecord.type, id: DispenseRecord.id(of: id)
+            type: DispenseRecord.type, id: DispenseRecord.id(of: id), for: .rule
         ).parsed()
         let order = JSONObject([
             "medicationCodeableConcept": dispense["medicationCodeableConcept"],

@@ -95,7 +95,9 @@ extension Pharmacy {
         var byPatient = [String: [VersionRow]]()
         for row in edited {
             guard let first = try records.index.version(record: row.record, 1) else { continue }
-            let json = try JSONDocument(parsing: try await records.open(first).content).root
+            let json = try JSONDocument(
+                parsing: try await records.open(first, for: .rewrite).content
+            ).root
             if case .relative(_, let patient, _)? = json.reference("subject")?.target {
                 byPatient[patient, default: []].append(row)
             }

@@ -117,7 +117,7 @@ extension Pharmacy {
             body = try await resource(id, fill, memo, redeemed, supply, token.record, pharmacist)
                 .bytes
         } else if let row, !row.deleted, fill.undoneMs != 0 {
-            let current = try await records.open(row).parsed()
+            let current = try await records.open(row, for: .rewrite).parsed()
             if !current.isEnteredInError {
                 let patch = try JSONObject(["status": RecordStatus.enteredInError]).parsed()
                 body = JSONMergePatch.apply(patch, to: current)

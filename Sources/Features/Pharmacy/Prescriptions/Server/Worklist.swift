@@ -45,7 +45,7 @@ extension PrescriptionHandler {
     private func line(
         _ stored: StoredVersion, _ order: MedicationOrder, _ entry: WirePrescriptionState
     ) async throws -> PrescriptionAPI.Waiting {
-        let referred = try await records.medicine(of: stored)?.name
+        let referred = try await reader.forPeople().medicine(of: stored)
         return PrescriptionAPI.Waiting(
             prescription: stored.row.reference,
             medication: order.medicine ?? referred ?? "Unnamed medicine",

@@ -172,7 +172,9 @@ package final class Catalogue: Sendable {
         else { return nil }
         let first = try records.index.version(record: newest.record, 1)
         for case let row? in [newest, first] where !row.deleted {
-            let resource = try JSONDocument(parsing: try await records.open(row).content).root
+            let resource = try JSONDocument(
+                parsing: try await records.open(row, for: .bookkeeping).content
+            ).root
             if let entry = Entry(resource: resource, id: id), entry.id == id { return entry }
         }
         return nil

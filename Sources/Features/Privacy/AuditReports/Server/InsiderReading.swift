@@ -217,7 +217,7 @@ private struct InsiderEvidence {
             for row in replaced.prefix(Self.formerMax) {
                 // What does not open excuses nobody, and keeps no report back.
                 let resource: JSONView? = await FailureLog.attempt("reading an earlier visit") {
-                    let stored = try await records.open(row, isDecided: true)
+                    let stored = try await records.open(row, for: .oversight, isDecided: true)
                     return try stored.sidecar.patient == subject ? stored.parsed() : nil
                 }
                 guard let resource else { continue }
@@ -251,7 +251,7 @@ private struct InsiderEvidence {
         var party = InsiderReport.Party(person: person)
         for row in rows {
             do {
-                let stored = try await records.open(row, isDecided: true)
+                let stored = try await records.open(row, for: .oversight, isDecided: true)
                 party.add(try stored.parsed())
             } catch let error as NodeError
                 where [.gone, .damaged, .unavailable].contains(error.code)

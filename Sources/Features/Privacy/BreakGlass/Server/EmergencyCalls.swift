@@ -91,7 +91,7 @@ extension BreakGlassService: MemberCallHandler {
         var all: [EmergencyCandidate] = []
         for row in patients {
             let patient = await FailureLog.attempt("reading a patient in an emergency") {
-                try await records.open(records.index.found(row).row).parsed()
+                try await records.open(records.index.found(row).row, for: .delivery).parsed()
             }
             let parts = [
                 patient?["name"]?.humanName ?? "No name", patient?["gender"]?.string,

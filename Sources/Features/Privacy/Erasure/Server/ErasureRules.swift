@@ -108,7 +108,7 @@ package struct ErasureRules: Sendable {
                 !$0.deleted
             })
         else { return nil }
-        let stored = try await records.open(patient)
+        let stored = try await records.open(patient, for: .rule)
         guard stored.sidecar.form == .fhirJSON else { return nil }
         let day = try stored.parsed()[name]?.string
         // What is known as a year only counts from its end.

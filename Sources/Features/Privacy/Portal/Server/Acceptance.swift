@@ -95,7 +95,8 @@ extension PortalHandler {
         let known: InvitationProgress = try await node.memberCalls.ask(
             member, Acceptance.name, acceptance)
         guard known.code == nil else { return known }
-        let json = try await records.open(account.row, isDecided: true, room: nil).parsed()
+        let json = try await records.open(account.row, for: .delivery, isDecided: true, room: nil)
+            .parsed()
         let guardian =
             account.isWard
             ? try await records.introduction("RelatedPerson", of: account.person)?.parsed() : nil

@@ -110,7 +110,8 @@ package struct Accounts {
 
     /// How a ward is recognised at another member.
     func ward(_ row: VersionRow) async throws -> PortalCall.Ward {
-        PortalCall.Ward(try await records.open(row, isDecided: true, room: nil).parsed())
+        PortalCall.Ward(
+            try await records.open(row, for: .delivery, isDecided: true, room: nil).parsed())
     }
 
     /// The caller's ward with this description. Both members ask, since either may have only one of

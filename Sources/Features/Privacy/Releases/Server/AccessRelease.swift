@@ -176,6 +176,7 @@ extension ReleaseService {
                 steps: [.objection])
             guard found.data.sensitivity.isEmpty, objection.step != .objection else { return nil }
         }
-        return try await records.open(found.row, isDecided: true).parsed().displayName
+        return try await records.open(found.row, for: .oversight, isDecided: true).parsed()
+            .displayName
     }
 }

@@ -148,7 +148,7 @@ extension ReleaseService {
         guard found.row.type != "Binary", version != found.row.version else { return found }
         let row = try records.row(found.row, version: String(version))
         guard !row.deleted else { return found }
-        let stored = try await records.open(row, isDecided: true)
+        let stored = try await records.open(row, for: .rule, isDecided: true)
         var data = found.data
         data.sensitivity = data.sensitivity(of: stored.sidecar)
         data.contexts = try records.contexts.ids(of: stored)
@@ -170,7 +170,7 @@ extension ReleaseService {
                     try records.stream(stored, range: 0..<size), sizeBytes: size)
             }
         }
-        let stored = try await records.open(row, isDecided: true)
+        let stored = try await records.open(row, for: .delivery, isDecided: true)
         guard row.type == "Binary" || stored.sidecar.patient == file.data.subject else {
             throw NodeError(
                 .conflict, "the record now belongs to another patient", hint: "request it again")

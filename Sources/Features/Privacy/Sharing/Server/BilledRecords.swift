@@ -19,7 +19,9 @@ package struct BilledRecords: Sendable {
                 let row = try index.history(record: found.row.record).first(where: { !$0.deleted })
             else { continue }
             if !isRevealed(row, isCited) {
-                guard claim.hasLine(for: try await records.open(row).parsed()) else { continue }
+                guard claim.hasLine(for: try await records.open(row, for: .rule).parsed()) else {
+                    continue
+                }
             }
             billed.append(found)
         }

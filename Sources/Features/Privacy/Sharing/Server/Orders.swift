@@ -305,7 +305,7 @@ final class Orders: Sendable {
     }
 
     private func resource(_ row: VersionRow) async throws -> JSONView {
-        try await records.open(row).parsed()
+        try await records.open(row, for: .rule).parsed()
     }
 
     private func sidecar(_ row: VersionRow) async throws -> Sidecar {

@@ -36,7 +36,7 @@ extension ShareSender {
         guard ["Claim", "ClaimResponse", "ExplanationOfBenefit"].contains(row.type), !row.deleted,
             try records.index.found(record: row.record)?.data.judgedIn ?? 0 < row.version
         else { return [] }
-        let resource = try await records.open(row).parsed()
+        let resource = try await records.open(row, for: .rule).parsed()
         var all = try await BilledRecords(records).sensitive(billedIn: resource) {
             source, isCited in
             isCited && source.type != "Encounter"

@@ -6,7 +6,8 @@ extension VersionRow {
     package func implicated(in records: Records) async throws -> [FoundRecord?] {
         guard type == "DetectedIssue", !deleted else { return [] }
         var all = [FoundRecord?]()
-        for reference in try await records.open(self).parsed().references("implicated") {
+        for reference in try await records.open(self, for: .rule).parsed().references("implicated")
+        {
             guard case .relative(let type, let id, _) = reference.target else { continue }
             let found = try records.index.found(type: type, fhirID: id)
             all.append(found?.row.deleted == false ? found : nil)

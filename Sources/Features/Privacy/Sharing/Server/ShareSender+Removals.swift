@@ -19,7 +19,7 @@ extension ShareSender {
     /// them. Their files and originals go too, although the patient's Provenance names them.
     func removed(by found: Found, _ given: Given, from patient: Identifier) async throws -> [Data] {
         guard found.row.type == "Provenance", !found.row.deleted else { return [] }
-        let provenance = try await records.open(found.row).parsed()
+        let provenance = try await records.open(found.row, for: .rule).parsed()
         var removed: [Data] = []
         // For a study or document that was moved by an update, this is the only sign.
         var files =

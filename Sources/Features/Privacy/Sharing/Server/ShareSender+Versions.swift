@@ -122,7 +122,9 @@ extension ShareSender {
         }
         // The grantee only claims to have the first segment, so check access for each one.
         var isHeldBack = try await quotesBeyond(given, one.row, of: subject)
-        if segment > 0, !isHeldBack { isHeldBack = try await !isMeant(records.open(one.row)) }
+        if segment > 0, !isHeldBack {
+            isHeldBack = try await !isMeant(records.open(one.row, for: .rule))
+        }
         if !isHeldBack,
             let version = try await version(
                 one, under: given.ring, segment: segment, adding: billed,
@@ -184,7 +186,7 @@ extension ShareSender {
             let before = try records.index.version(record: row.record, row.version - 1),
             !before.deleted
         else { return false }
-        let stored = try await records.open(before)
+        let stored = try await records.open(before, for: .rule)
         return try stored.sidecar.patient == patient
             && mayReach(given, before, stored, as: stored.sidecar.sensitivity, wasThere: true)
     }
@@ -252,7 +254,7 @@ extension ShareSender {
         guard let row = try records.index.current(record: record), !row.deleted else {
             return false
         }
-        let stored = try await records.open(row)
+        let stored = try await records.open(row, for: .rule)
         return try references(of: stored).contains { $0.target == "Binary/\(file.record)" }
     }
 
@@ -279,7 +281,7 @@ extension ShareSender {
         do {
             wire.slot = try vault.slot(of: row.locator, under: ring).field
             if segment == 0 {
-                let stored = try await records.open(row)
+                let stored = try await records.open(row, for: .delivery)
                 guard try isMeant(stored) else { return nil }
                 var beside = try await beside(stored, adding: classes, naming: maySay)
                 if let patient { try file(&beside, of: stored, under: patient) }

@@ -44,7 +44,8 @@ struct ChartReader {
 
     /// `nil` if it was erased meanwhile, or is sealed for others than this node.
     private func open(_ row: VersionRow) async throws -> JSONView? {
-        guard let stored = try await records.open([row]).first, stored.sidecar.form == .fhirJSON
+        guard let stored = try await records.open([row], for: .delivery).first,
+            stored.sidecar.form == .fhirJSON
         else { return nil }
         return try stored.parsed()
     }

@@ -168,10 +168,11 @@ extension BeaconService: SummandSource {
         var carriers = Set<Identifier?>()
         for found in genomes where !carriers.contains(found.data.subject) {
             do {
-                let genome = try GenomeRecord(try await records.open(found.row))
+                let genome = try GenomeRecord(try await records.open(found.row, for: .delivery))
                 guard query.assembly == nil || query.assembly == genome.assembly else { continue }
                 for block in genome.blocks(in: query.region) {
-                    let binary = try await records.read(type: "Binary", id: block.binary)
+                    let binary = try await records.read(
+                        type: "Binary", id: block.binary, for: .delivery)
                     guard
                         try GenomeRecord.variants(in: binary, query.region).contains(
                             where: query.matches)

@@ -193,7 +193,8 @@ extension GenomeService: Refiler {
             guard let row = try records.index.current(type: "Binary", fhirID: block.binary),
                 !row.deleted
             else { return }
-            variants += try GenomeRecord.variants(in: try await records.open(row), nil)
+            variants += try GenomeRecord.variants(
+                in: try await records.open(row, for: .rewrite), nil)
         }
         var entries = try await BlockingPool.run { [variants] in
             let genome = Genome(anonymous: variants, assembly: record.assembly)

@@ -132,7 +132,7 @@ struct CaseRecords {
     /// `nil` if it was erased.
     func resource(_ row: VersionRow) async throws -> JSONView? {
         do {
-            return try await records.open(row).parsed()
+            return try await records.open(row, for: .delivery).parsed()
         } catch let error as NodeError where error.code == .gone {
             return nil
         }

@@ -106,7 +106,8 @@ struct Bill {
             ? try care.records.index.history(record: found.row.record).filter {
                 $0.version <= found.row.version
             } : [found.row]
-        let versions = try await care.records.open(rows.reversed(), isDecided: true)
+        let versions = try await care.records.open(
+            rows.reversed(), for: .bookkeeping, isDecided: true)
         guard let first = versions.first(where: { !$0.row.deleted }) else { return nil }
         record = try CareRecord(first)
         issued = record

@@ -106,7 +106,7 @@ struct CashBook: CareHandler {
         guard let row = try records.index.current(type: "Basic", fhirID: DayClose.idPrefix + day)
         else { return [] }
         let rows = try records.index.history(record: row.record).filter { !$0.deleted }
-        return try await records.open(rows.reversed(), isDecided: true).map {
+        return try await records.open(rows.reversed(), for: .bookkeeping, isDecided: true).map {
             DayClose(record: try CareRecord($0))
         }
     }

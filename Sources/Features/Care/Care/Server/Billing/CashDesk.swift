@@ -117,7 +117,7 @@ struct CashDesk: CareHandler {
             query.cursor = page.nextCursor
         } while query.cursor != nil && found.count < Self.pageRows && .now < deadline
         var rows = [[Cell]]()
-        for stored in try await records.open(found, isDecided: true) {
+        for stored in try await records.open(found, for: .decided, isDecided: true) {
             guard let visit = try care.shown(CareRecord(stored)),
                 let named = try await care.patient(of: visit)
             else {

@@ -56,7 +56,8 @@ struct InvoiceDraft {
                 charge(Self.consultation, [kind, Self.consultation, Self.shown(Self.consultation)]))
         }
         for found in try desk.orders(in: visit.stored.row, afterMs: billedMs ?? .min) {
-            let order = try CareRecord(await care.records.open(found.row, isDecided: true))
+            let order = try CareRecord(
+                await care.records.open(found.row, for: .decided, isDecided: true))
             let charge = charge(for: order)
             // An invoice is itemised, so whoever bills learns of orders that the clinic sells.
             let billing = charge.price == nil ? care.reader : care.reader.forInvoicing()

@@ -72,7 +72,8 @@ struct MonthlyReport {
             + (named.isEmpty ? [] : desk.find("Condition", [.fhirId(anyOf: named)]))
         var seen = Set<String>()
         for found in all where found.data.subject == visit.stored.sidecar.patient {
-            let condition = try CareRecord(await care.records.open(found.row, isDecided: true))
+            let condition = try CareRecord(
+                await care.records.open(found.row, for: .decided, isDecided: true))
             let code = condition.json.codes("code").first
             let certainty = condition.json["verificationStatus"]?.code ?? "confirmed"
             let key = line(code ?? condition.reading.title.lowercased(), certainty)

@@ -124,8 +124,10 @@ struct PatientRound {
         guard !subjects.isEmpty else { return [] }
         let rows = try care.hidden(
             "MedicationAdministration", [.subject(anyOf: subjects), .status(Self.recorded)])
-        return try await care.records.open(rows, isDecided: true).map { try CareRecord($0) }
-            .filter(\.wasGiven).map(given)
+        return try await care.records.open(rows, for: .rule, isDecided: true).map {
+            try CareRecord($0)
+        }
+        .filter(\.wasGiven).map(given)
     }
 
     private func given(_ dose: CareRecord) -> GivenDose {

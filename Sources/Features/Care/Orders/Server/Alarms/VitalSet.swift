@@ -134,7 +134,7 @@ extension AccessControl {
     /// Opens a record as the node. One that is damaged must not silence the alarms of others.
     func openedOrLogged(_ row: VersionRow) async -> StoredVersion? {
         await FailureLog.attempt("reading a record for an alarm") {
-            try await records.open([row], isDecided: true).first
+            try await records.open([row], for: .rule, isDecided: true).first
         }
     }
 

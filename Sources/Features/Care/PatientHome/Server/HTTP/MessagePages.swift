@@ -1,5 +1,4 @@
 import CairnKit
-import Consent
 import Portal
 
 /// Conversations, for their authors and for the clinicians who answer.

@@ -203,7 +203,7 @@ struct PatientFacts {
     }
 
     private func open(_ found: FoundRecord) async throws -> JSONView {
-        try await reader.records.open(found.row, isDecided: true).parsed()
+        try await reader.records.open(found.row, for: .decided, isDecided: true).parsed()
     }
 
     private static func codes(_ parameter: String, _ codes: [String]) -> IndexClause {

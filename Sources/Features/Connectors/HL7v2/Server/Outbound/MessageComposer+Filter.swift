@@ -59,7 +59,7 @@ extension MessageComposer {
     private func test(_ filter: FHIRPathExpression, on row: VersionRow) async throws -> (
         holds: Bool, targets: [VersionRow]
     ) {
-        let resource = try await node.records.open(row).parsed()
+        let resource = try await node.records.open(row, for: .rule).parsed()
         var known = [String: JSONView?]()
         var targets = [VersionRow]()
         for _ in 0..<Self.roundsMax {
@@ -85,7 +85,7 @@ extension MessageComposer {
                     type != "Binary",
                     let target = try current(type, id), !target.deleted
                 else { continue }
-                known[reference] = try await node.records.open(target).parsed()
+                known[reference] = try await node.records.open(target, for: .rule).parsed()
                 targets.append(target)
             }
         }

@@ -71,7 +71,7 @@ extension MessageComposer {
         -> [OutboundMessage]
     {
         guard settings.sendsOriginals, !messages.isEmpty else { return messages }
-        let first = try await node.records.open(node.records.row(row, version: "1"))
+        let first = try await node.records.open(node.records.row(row, version: "1"), for: .delivery)
         let sender = try ReconciledRecord(first).sender.flatMap { $0.isEmpty ? nil : $0 }
         let target = ReferenceMatch(type: row.type, id: row.fhirID)
         var all = messages

@@ -181,7 +181,7 @@ extension MessageComposer {
                 return nil
             }
             if let version { row = try node.records.row(row, version: version) }
-            return row.deleted ? nil : try FHIRValue(await node.records.open(row))
+            return row.deleted ? nil : try FHIRValue(await node.records.open(row, for: .delivery))
         } catch let error as NodeError where [.notFound, .gone].contains(error.code) {
             return nil
         }

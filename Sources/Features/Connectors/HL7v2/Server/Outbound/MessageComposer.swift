@@ -334,7 +334,7 @@ struct MessageComposer {
                 .row
         else { return order }
         let row = try node.records.row(newest, version: order.at("meta.versionId")?.text ?? "1")
-        let listed = try ImagingOrder(await node.records.open(row))
+        let listed = try ImagingOrder(await node.records.open(row, for: .delivery))
         let system = "urn:dicom:uid"
         let kind = FHIRValue.object(["coding": .object(["code": .string("ACSN")])])
         var order = order

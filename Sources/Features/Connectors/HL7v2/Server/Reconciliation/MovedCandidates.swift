@@ -18,7 +18,7 @@ struct MovedCandidates {
         let records = step.reader.records
         for (now, before) in try records.moves.all(ofSubjects: step.subjects)
         where types.contains(now.row.type) {
-            let version = try ReconciledRecord(try await records.open(before))
+            let version = try ReconciledRecord(try await records.open(before, for: .rewrite))
             if now.data.subject.map(step.subjects.contains) != true {
                 gone.insert(version.reference)
                 candidates.append(version)

@@ -121,7 +121,7 @@ extension RecordFinder {
         let records = step.reader.records
         for row in try result.row.map({ try records.index.history(record: $0.record) }) ?? []
         where !row.deleted {
-            let stored = try await records.open(row)
+            let stored = try await records.open(row, for: .rewrite)
             guard stored.sidecar.patient.map(step.subjects.contains) == true else { break }
             let version = try ReconciledRecord(stored)
             guard version.content.keys.first != result.content.keys.first else { continue }

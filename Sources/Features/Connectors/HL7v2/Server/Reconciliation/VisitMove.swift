@@ -133,7 +133,7 @@ struct VisitMove {
             try records.index.records(ofSubject: $0)
         })
         where !row.deleted && RecordMoves.isMovable(row.type) && row.reference != visit.reference {
-            rest.append(try ReconciledRecord(try await records.open(row)))
+            rest.append(try ReconciledRecord(try await records.open(row, for: .rewrite)))
         }
         var moving = [ReconciledRecord]()
         var added = [visit]

@@ -82,7 +82,7 @@ package struct ImagingOrderMatcher: Sendable {
             guard let id = next?.id(ofType: "Patient"),
                 let found = try reader.referenced(type: "Patient", id: id)
             else { break }
-            let json = try await records.open(found.row, isDecided: true).parsed()
+            let json = try await records.open(found.row, for: .decided, isDecided: true).parsed()
             numbers.formUnion(json.identifiers.compactMap(\.value) + [id])
             next = json.survivorLinks.first?.other
             chain.append(found.row.record)
@@ -103,7 +103,7 @@ package struct ImagingOrderMatcher: Sendable {
         var former = patient
         for row in try patient.records.flatMap({ try records.index.history(record: $0) })
         where !row.deleted {
-            former.json = try await records.open(row, isDecided: true).parsed()
+            former.json = try await records.open(row, for: .rule, isDecided: true).parsed()
             // A version without a name or a birth date would agree with anybody.
             if former.isNamed(in: other, isUnique: false) { return true }
         }
@@ -189,7 +189,8 @@ package struct ImagingOrderMatcher: Sendable {
     }
 
     private func opened(_ orders: [FoundRecord]) async throws -> [ImagingOrder] {
-        try await records.open(orders.map(\.row), isDecided: true, room: nil).map(ImagingOrder.init)
+        try await records.open(orders.map(\.row), for: .rule, isDecided: true, room: nil).map(
+            ImagingOrder.init)
     }
 }
 

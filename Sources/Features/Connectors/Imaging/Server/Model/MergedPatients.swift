@@ -124,7 +124,7 @@ struct MergedPatients {
         var patients: [JSONView] = []
         for found in try reader.combined(own.record).patients
         where reader.access.custodian(of: found) == reader.access.custodian(of: study) {
-            let patient = try await records.open(found.row, isDecided: true).parsed()
+            let patient = try await records.open(found.row, for: .decided, isDecided: true).parsed()
             patients.append(patient)
         }
         return (patients, own.version > 1)

@@ -20,7 +20,8 @@ package struct PatientAliases: Sendable {
         where try found.row.record != record && found.data.share == nil
             && reader.authorize(.opening, found)
         {
-            patients.append(try await reader.records.open(found.row, isDecided: true).parsed())
+            patients.append(
+                try await reader.records.open(found.row, for: .decided, isDecided: true).parsed())
         }
         numbers = patients.flatMap(PatientNumber.all).filter {
             $0.isRecordNumber || $0.value == listed

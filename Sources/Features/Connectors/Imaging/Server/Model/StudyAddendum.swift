@@ -53,7 +53,7 @@ struct StudyAddendum {
     static func all(of study: Identifier, _ records: Records) async throws -> [StudyAddendum] {
         var all: [StudyAddendum] = []
         for found in try find(of: study, records) {
-            for stored in try await records.open([found.row]) {
+            for stored in try await records.open([found.row], for: .decided) {
                 all.append(StudyAddendum(found: found, json: try stored.parsed()))
             }
         }

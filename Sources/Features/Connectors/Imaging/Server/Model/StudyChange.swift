@@ -28,11 +28,11 @@ package struct StudyChange: Sendable {
             guard let row = try records.index.version(record: found.row.record, version),
                 !row.deleted
             else { return nil }
-            let study = try Study(await records.open(row))
+            let study = try Study(await records.open(row, for: .delivery))
             return study.isServed ? study : nil
         }
         self.found = found
-        study = try Study(await records.open(found.row))
+        study = try Study(await records.open(found.row, for: .delivery))
         let base = try await earlier(version)
         let had = Set(base?.instances.map(\.file.digest) ?? [])
         let gone = study.rejected
@@ -99,7 +99,7 @@ package struct StudyChange: Sendable {
         var byFile = [String: String]()
         var first = String?.none
         for row in rows where first == nil || row.lastUpdatedMs >= sinceMs ?? .min {
-            for entity in try await records.open(row).parsed().items("entity") {
+            for entity in try await records.open(row, for: .rule).parsed().items("entity") {
                 guard let what = entity.reference("what"), let file = what.literal,
                     let source = what.display
                 else { continue }

@@ -114,7 +114,7 @@ struct StudyCatalog {
         let study = isAlike && !now.row.deleted ? now : found
         let stored =
             if let reader { try await reader.opened(study.row) } else {
-                try await records.open(study.row, isDecided: true)
+                try await records.open(study.row, for: .decided, isDecided: true)
             }
         let json = try stored.parsed()
         return Study(study.row, try addenda.merged(into: json, study, records)?.parsed() ?? json)
@@ -157,7 +157,9 @@ struct StudyReader {
     func serves(_ study: Study) async throws -> Bool {
         for found in try records.studies.find(uid: study.uid, in: reader.scope) {
             if found.row.record == study.row.record { return true }
-            if try Study(try await records.open(found.row, isDecided: true)).isServed { break }
+            if try Study(try await records.open(found.row, for: .rule, isDecided: true)).isServed {
+                break
+            }
         }
         return false
     }
@@ -170,7 +172,8 @@ struct StudyReader {
             negated: true)
         for found in try records.studies.find(withInstances: instances, [other], in: reader.scope)
         where found.data.share == nil {
-            let holder = try Study(try await records.open(found.row, isDecided: true))
+            let holder = try Study(
+                try await records.open(found.row, for: .decided, isDecided: true))
             if holder.isServed { return holder.uid }
         }
         return nil

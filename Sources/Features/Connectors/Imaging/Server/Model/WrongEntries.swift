@@ -12,7 +12,7 @@ struct WrongEntries {
     /// - Parameter orders: references to the orders that the instance carries out.
     func mayInclude(_ instance: IncomingInstance, of orders: [String]) async throws -> Bool {
         for found in try procedures(areWrong: true) {
-            let step = try await records.open(found.row, isDecided: true).parsed()
+            let step = try await records.open(found.row, for: .rule, isDecided: true).parsed()
             let uids =
                 step.extensions(StepOutput.seriesURL).compactMap { $0["valueString"]?.string }
                 + step.identifiers.compactMap { $0.value?.replacing("urn:oid:", with: "") }

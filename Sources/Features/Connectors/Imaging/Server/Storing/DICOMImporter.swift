@@ -190,7 +190,7 @@ struct DICOMImporter: Importer {
             try records.index.found(record: study.row.record).map(records.moves.wasMoved) == true,
             let first = try records.index.version(record: study.row.record, 1)
         else { return false }
-        return try Study(try await records.open(first)).hasPatient(of: instance)
+        return try Study(try await records.open(first, for: .rule)).hasPatient(of: instance)
     }
 
     /// The Patient with whom the study is filed, so that staff choose once for all its instances.
@@ -199,11 +199,11 @@ struct DICOMImporter: Importer {
         guard let found = try records.studies.find(uid: instance.study, in: .whole).first,
             found.data.share == nil
         else { return nil }
-        let study = try Study(try await records.open(found.row))
+        let study = try Study(try await records.open(found.row, for: .rule))
         guard study.hasPatient(of: instance),
             case .relative("Patient", let id, _) = ReferenceTarget(study.patient ?? ""),
             let row = try records.index.current(type: "Patient", fhirID: id), !row.deleted
         else { return nil }
-        return try await records.open(row).served()
+        return try await records.open(row, for: .rule).served()
     }
 }

@@ -44,7 +44,7 @@ extension IncomingInstance {
         var confirmed = Set<String?>()
         var isDoubtful = false
         for found in try records.index.rows(query, in: .whole) {
-            let holder = try await records.open(found.row).parsed()
+            let holder = try await records.open(found.row, for: .rule).parsed()
             for number in PatientNumber.all(of: holder) where number.value == id {
                 if number.identifier.system == system { return (patient.bytes, usual) }
                 guard number.isRecordNumber else { continue }

@@ -113,7 +113,7 @@ struct InstanceStore: Sendable {
     private func isFirst(_ instance: IncomingInstance) async throws -> Bool {
         guard let found = try reader.records.studies.find(uid: instance.study, in: .whole).first
         else { return true }
-        return try Study(await reader.records.open(found.row)).isEmptied
+        return try Study(await reader.records.open(found.row, for: .rule)).isEmptied
     }
 
     /// Writes new instances and the version of the study that names them, all or none.

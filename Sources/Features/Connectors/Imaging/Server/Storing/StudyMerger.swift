@@ -44,7 +44,7 @@ final class StudyMerger: PrimaryWorker, AddendumMerger {
         if let known = state.withLock({ $0.growing[row.record] }), known.study.row == row {
             return known
         }
-        let study = try Study(try await records.open(row, isDecided: true))
+        let study = try Study(try await records.open(row, for: .rewrite, isDecided: true))
         let listed = study.json.items("series").flatMap { $0.items("instance") }
         let growing = Growing(study: study, uids: Set(listed.compactMap { $0["uid"]?.string }))
         state.withLock { if $0.attempts != nil { $0.growing[row.record] = growing } }
@@ -115,7 +115,7 @@ final class StudyMerger: PrimaryWorker, AddendumMerger {
             if let study = try records.index.found(record: record), !study.row.deleted,
                 study.row.type == Study.type, study.data.share == nil,
                 let next = try addenda.merged(
-                    into: await records.open(study.row).parsed(), study, records)
+                    into: await records.open(study.row, for: .rewrite).parsed(), study, records)
             {
                 entries.append(.updating(study.row.reference, with: next, etag: study.row.etag))
             }

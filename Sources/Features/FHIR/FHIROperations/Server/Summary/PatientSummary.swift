@@ -144,7 +144,7 @@ extension OperationHandler {
             for row in try index.records(ofSubject: subject, type: type)
             where try !row.deleted && index.found(record: row.record)?.data.share != nil {
                 // A copy whose share is not in force counts as absent.
-                if let copy = try? await reader.records.open(row) { all.append(copy) }
+                if let copy = try? await reader.records.open(row, for: .rule) { all.append(copy) }
             }
         }
         return (try Dispense.byPrescription(all), shown)

@@ -72,7 +72,7 @@ struct CitedCopies: InsurancePart {
                 if entry.status != .submitted || ledger.isOwn(entry.member) { return nil }
                 throw NodeError(.unavailable, "a record that the claim cites is not here")
             }
-            return try JSONDocument(parsing: try await records.open(row).content).root
+            return try JSONDocument(parsing: try await records.open(row, for: .rule).content).root
         }
         var all = [JSONView]()
         if let claim = try await open(evidence.claim) {

@@ -160,7 +160,7 @@ struct ClaimSubmitter: InsurancePart {
         guard let record = Identifier(entry.record),
             let row = try records.index.version(record: record, entry.version)
         else { throw InsuranceLedger.missing(isPolicy: false) }
-        return try await records.open(row)
+        return try await records.open(row, for: .delivery)
     }
 
     /// The earlier claim that `Claim.related` names, if this one replaces it: it is for the same

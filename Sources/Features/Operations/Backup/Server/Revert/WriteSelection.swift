@@ -95,7 +95,8 @@ struct WriteSelection {
                 try reader.records.index.found(record: record).map(reader.mayRead) == true
             else { continue }
             let source =
-                try await reader.records.open(row).parsed()["entity"]?.first?["what"]?["display"]?
+                try await reader.records.open(row, for: .rewrite).parsed()["entity"]?.first?[
+                    "what"]?["display"]?
                 .string ?? ""
             let file = name.split(separator: "/").last ?? ""
             if ("/\(source), ").contains("/\(file), ") { return source }

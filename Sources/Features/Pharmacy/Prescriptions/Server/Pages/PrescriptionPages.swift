@@ -112,7 +112,7 @@ extension PrescriptionHandler {
                     : source.ending.map(translated),
                 Local.day(stored.row.lastUpdatedMs),
             ]
-            let referred = try await records.medicine(of: stored)?.name
+            let referred = try await reader.forPeople().medicine(of: stored)
             let item = WorkItem(
                 order.medicine ?? referred ?? localized("Medicine"),
                 path: "/prescriptions/\(stored.row.fhirID)",

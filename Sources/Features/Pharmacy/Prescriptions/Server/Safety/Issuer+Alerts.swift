@@ -38,7 +38,7 @@ extension Issuer {
     private func check(dose row: VersionRow, _ writer: RecordReader, _ checks: inout RecordChecks)
         async throws -> PrescriptionWarning?
     {
-        let dose = try await records.open(row).parsed()
+        let dose = try await records.open(row, for: .rule).parsed()
         guard dose.counts,
             let id = dose.reference("request")?.id(ofType: "MedicationRequest"),
             let order = try records.index.current(type: "MedicationRequest", fhirID: id),
@@ -160,7 +160,7 @@ extension Issuer {
 
     func raisedAlertsByText(of source: Source) async throws -> [String: VersionRow] {
         var rows = [String: VersionRow]()
-        for stored in try await records.open(raisedAlerts(of: source).map(\.row)) {
+        for stored in try await records.open(raisedAlerts(of: source).map(\.row), for: .rule) {
             rows[AlertOverride(try stored.parsed()).alert] = stored.row
         }
         return rows
@@ -169,7 +169,7 @@ extension Issuer {
     /// A report's severe alerts, without those that a practitioner has overridden.
     func openAlerts(in report: SafetyReport, of source: Source) async throws -> OpenAlerts {
         guard report.interrupts else { return OpenAlerts(report) }
-        let known = try await records.open(overrides(of: source).map(\.row)).map {
+        let known = try await records.open(overrides(of: source).map(\.row), for: .rule).map {
             AlertOverride(try $0.parsed())
         }
         return OpenAlerts(
@@ -192,7 +192,7 @@ extension Issuer {
             AlertOverride.type, naming: source.found.row, as: "implicated",
             [marked, CopyMark.absent]) where found.row.lastUpdatedMs >= changedMs
         {
-            let stored = try await records.open(found.row)
+            let stored = try await records.open(found.row, for: .rule)
             let issue = try stored.parsed()
             guard try isPractitioner(stored.sidecar.author), issue["status"]?.string == "final",
                 let other = try await found.row.implicated(in: records).first??.row.record

@@ -38,7 +38,7 @@ extension Issuer {
         var valid = [FoundRecord]()
         for found in try records.index.rows(query, in: .whole)
         where found.data.share == nil && found.data.subject == subject {
-            let stored = try await records.open(found.row)
+            let stored = try await records.open(found.row, for: .rule)
             guard try isPractitioner(stored.sidecar.author),
                 try stored.parsed()["status"]?.string == "final"
             else { continue }
@@ -120,7 +120,9 @@ extension Issuer {
         }
         for found in allergies where try disclosure(of: found, with: source, to: member) != nil {
             let medicine = try source.order.proposed(await concept(of: source))
-            if try medicine.conflicts(with: await records.open(found.row), access.services) {
+            if try medicine.conflicts(
+                with: await records.open(found.row, for: .rule), access.services)
+            {
                 return found.row.record
             }
         }
@@ -161,7 +163,7 @@ extension Issuer {
             let row = try records.index.current(type: "Practitioner", fhirID: id), !row.deleted
         {
             stated = await FailureLog.attempt("reading a requester's name") {
-                try await records.open(row).parsed()["name"]?.humanName
+                try await records.open(row, for: .bookkeeping).parsed()["name"]?.humanName
             }
         }
         guard let stated, !signer.contains(stated) else { return signer }

@@ -96,7 +96,7 @@ extension Issuer: MedicationGate {
             let row = try records.index.version(
                 record: version.row.record, version.row.version - 1), !row.deleted
         else { return nil }
-        return try await records.open(row)
+        return try await records.open(row, for: .rule)
     }
 
     /// Whether the patient already takes it as it is written: it was given or dispensed, or it
@@ -238,7 +238,7 @@ extension Issuer: MedicationGate {
                 "only a practitioner may change a prescription's medicine, dose or quantity",
                 hint: "ask the prescriber")
         }
-        var check = try await RecordCheck(of: records.open(patient), reader)
+        var check = try await RecordCheck(of: records.open(patient, for: .rule), reader)
         let named = try await records.medicine(of: stored).map {
             try JSONObject(["text": $0.name]).parsed()
         }

@@ -37,9 +37,9 @@ extension Issuer {
     func current(_ medicine: FoundRecord) async throws -> MedicationEntry? {
         let rows = try find(DispenseRecord.type, naming: medicine.row, as: "prescription")
         let dispenses = try await Dispense.byPrescription(
-            records.open(rows.map(\.row), isDecided: true))
+            records.open(rows.map(\.row), for: .rule, isDecided: true))
         let entry = try await MedicationEntry(
-            records.open(medicine.row), nowMs: Int64(clamping: access.clock()),
+            records.open(medicine.row, for: .rule), nowMs: Int64(clamping: access.clock()),
             dispenses: dispenses[medicine.row.reference] ?? [])
         return entry.state.isCurrent ? entry : nil
     }

@@ -159,7 +159,7 @@ final class MedicineNotices: RecordNoticeSource {
                     [medicine, allergy].map { naming($0, "implicated") } + [notRaised]
                 ).isEmpty
             else { continue }
-            let stored = try await records.open(allergy.row, isDecided: true)
+            let stored = try await records.open(allergy.row, for: .rule, isDecided: true)
             for taken in [entry.stored] + entry.dispenses.filter(\.isSubstitute).map(\.stored) {
                 let named = try await records.medicine(of: taken).map {
                     ProposedMedicine(text: $0.name)

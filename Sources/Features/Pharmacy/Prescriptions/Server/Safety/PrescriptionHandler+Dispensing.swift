@@ -75,7 +75,7 @@ extension PrescriptionHandler {
             guard Set(found.data.sensitivity.codes).isSubset(of: answer.sensitivity) else {
                 continue
             }
-            let override = AlertOverride(try await records.open(found.row).parsed())
+            let override = AlertOverride(try await records.open(found.row, for: .decided).parsed())
             if report.alerts.contains(where: { $0.text == override.alert }),
                 try wider.authorize(.opening, found)
             {

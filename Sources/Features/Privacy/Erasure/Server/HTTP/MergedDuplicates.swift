@@ -36,7 +36,7 @@ struct MergedDuplicates {
         }
         while let survivor = survivors.popLast() {
             for patient in linked {
-                let resource = try await records.open(patient).parsed()
+                let resource = try await records.open(patient, for: .rewrite).parsed()
                 guard resource.survivorLinks.contains(where: { $0.patientID == survivor.fhirID })
                 else { continue }
                 linked.removeAll { $0 == patient }

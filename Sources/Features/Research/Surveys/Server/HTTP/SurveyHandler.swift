@@ -64,6 +64,7 @@ struct SurveyHandler: RouteHandler {
         guard !isCopy, let id = reference.id(ofType: "Medication"),
             let row = try records.index.current(type: "Medication", fhirID: id), !row.deleted
         else { return [] }
-        return try await records.open([row]).first?.parsed().codings("code") ?? []
+        return try await records.open([row], for: .bookkeeping).first?.parsed().codings("code")
+            ?? []
     }
 }
