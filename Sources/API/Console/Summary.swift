@@ -20,6 +20,8 @@ struct Summary {
         var isGrave = false
         /// Whether it is a problem or an allergy in free text.
         var isUncoded = false
+        /// Whether it is an order not to give a medicine.
+        var isProhibition = false
     }
 
     private struct Opened {
@@ -187,7 +189,7 @@ struct Summary {
             Line(
                 reference: entry.stored.row.reference, what: entry.prohibition, more: "",
                 sources: [entry.stored.sidecar.origin?.custodian ?? reader.access.member],
-                isGrave: true)
+                isGrave: true, isProhibition: true)
         }
         var places = [[String]: Int]()
         for entry in list.current {

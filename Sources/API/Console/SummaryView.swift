@@ -113,9 +113,10 @@ struct SummaryView {
         html.element("section", [("class", id), ("aria-labelledby", "h-\(id)")]) { html in
             html.element("h2", [("id", "h-\(id)")]) { html in
                 html.text(title)
-                if lines.count > 1 {
+                let count = lines.count { !$0.isProhibition }
+                if count > 1 {
                     html.text(" ")
-                    html.element("span", [("class", "count")], "\(lines.count)")
+                    html.element("span", [("class", "count")], "\(count)")
                 }
             }
             guard !lines.isEmpty else {

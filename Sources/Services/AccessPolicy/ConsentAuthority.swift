@@ -150,7 +150,12 @@ package struct ConsentAuthority: Sendable {
         guard let speaker = try await speaker(person, for: terms),
             try !index.touches(speaker.except, basis, terms)
         else { return nil }
-        return speaker.capacity
+        // A merge may be wrong, and an objection that has ended does not come back.
+        guard speaker.capacity != .witnessed, basis.kind == AccessRule.Kind.objection.rawValue,
+            let subject = try Identifier(terms.patient).flatMap(index.subject(of:))
+        else { return speaker.capacity }
+        return try records.subjects(naming: person, mergedWith: subject).contains(subject)
+            ? speaker.capacity : nil
     }
 
     private func areTwoOfStaff(_ stamps: [EStamp]) throws -> Bool {

@@ -333,9 +333,9 @@ import Testing
                     + #""subject":{"reference":"Patient/\#(patient)"},"#
                     + #""valueQuantity":{"value":\#(value),"unit":"ng/mL"}}"#)
         }
-        let page = try await SharedServer.server.send("GET", "/patients/\(patient)/timeline")
-        for value in ["0.004", "0.0145", "0.0002", "71.23"] {
-            #expect(page.text.contains("\"\(value) ng/mL\""), "\(value): \(page.text)")
+        let page = try await SharedServer.server.send("GET", "/patients/\(patient)")
+        for value in ["0.004", "0.0145", "0.0002", "71.23456"] {
+            #expect(page.text.contains(">\(value)<"), "\(value): \(page.text)")
         }
     }
 

@@ -392,7 +392,7 @@ struct BackupTests {
 }
 
 extension CairnNode {
-    fileprivate func patient(_ id: String) async throws -> StoredVersion {
+    func patient(_ id: String) async throws -> StoredVersion {
         try await records.read(type: "Patient", id: id, for: .rule)
     }
 }

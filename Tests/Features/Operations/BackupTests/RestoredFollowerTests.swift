@@ -52,28 +52,22 @@ struct RestoredFollowerTests {
         let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
         nodes.second.withLock { $0 = restored }
         try await TwoNodes.eventually("it has caught up") { restored.node.sealedRecords == nil }
-        #expect(
-            try await restored.node.records.read(type: "Patient", id: same, for: .rule).row.version
-                == 1)
-        await #expect {
-            try await restored.node.records.read(type: "Patient", id: lost, for: .rule)
-        } throws: {
+        #expect(try await restored.node.patient(same).row.version == 1)
+        await #expect { try await restored.node.patient(lost) } throws: {
             ($0 as? NodeError)?.code == .notFound
         }
         // It is as it was, and the next version follows the one that is lost.
-        let old = try await restored.node.records.read(type: "Patient", id: changed, for: .rule)
+        let old = try await restored.node.patient(changed)
         #expect(old.row.version == 1)
         try await update(changed, "Again")
-        let new = try await restored.node.records.read(type: "Patient", id: changed, for: .rule)
+        let new = try await restored.node.patient(changed)
         #expect(new.row.version == 3)
 
         // It stays so when the index is built anew.
         try await nodes.stopSecond()
         try FileManager.default.removeItem(atPath: directory.index)
         try await nodes.startSecond()
-        #expect(
-            try await nodes.node.records.read(type: "Patient", id: changed, for: .rule).row.version
-                == 3)
+        #expect(try await nodes.node.patient(changed).row.version == 3)
         try await nodes.stop()
         // A backup of it says so, too.
         _ = try BackupWriter(
@@ -118,9 +112,7 @@ struct RestoredFollowerTests {
         try Data().write(to: URL(filePath: data.restored))
         try await nodes.startSecond()
         try await TwoNodes.eventually("it has caught up") { nodes.node.sealedRecords == nil }
-        await #expect {
-            try await nodes.node.records.read(type: "Patient", id: lost, for: .rule)
-        } throws: {
+        await #expect { try await nodes.node.patient(lost) } throws: {
             ($0 as? NodeError)?.code == .notFound
         }
         try await nodes.stop()

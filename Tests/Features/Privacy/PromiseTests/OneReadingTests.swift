@@ -39,6 +39,12 @@ import Testing
             var random = seeded.random
             try await TestNetwork.with(["Hospital", "Clinic"]) { network in
                 let stage = try await TwinStage(network, &random)
+                // Undoing a wrong merge, in either order, leaves her other links as they were.
+                let pair = ["mistake", stage[.shared].id]
+                try await stage.hospital.put("Patient", pair[0])
+                try await stage.decide("merge", pair[0], pair[1])
+                let order = pair.shuffled(using: &random)
+                try await stage.decide("unlink", order[0], order[1])
                 try await comparePages(stage, "\(seeded)")
                 try await expectWholeCharts(stage)
                 try await compareCounts(stage)
@@ -180,10 +186,7 @@ import Testing
         await waitUntilShared(false)
         let listed = try await twin.account.get("/api/v1/consents?subject=\(twin.id)")
         #expect(listed.shows("\(id)"))
-        var end = WireBasisCommand()
-        end.end.basis = id.bytes.field
-        end.end.reason = "withdrawn"
-        try await twin.account.stamp("basis", Wire.encode(end))
+        try await twin.account.end(id)
         await waitUntilShared(true)
     }
 
@@ -191,10 +194,15 @@ import Testing
     private func expectNothingToOutlastAMerge(_ stage: TwinStage) async throws {
         let twin = stage[.restated]
         let researcher = try await stage.hospital.enrol(.researcher)
-        try await stage.hospital.put("Patient", "stranger", #","gender":"female""#)
+
+        let stranger = try await stage.hospital.enrol(.patient)
+        try await stage.hospital.put("Patient", "stranger", stranger.identifier)
+        let theirs = try await stranger.sign(
+            #""type":"deny","purpose":[{"code":"HPAYMT"}]"#, about: "stranger")
         try await stage.decide("merge", twin.id, "stranger")
+        await #expect(throws: (any Error).self) { try await twin.account.end(theirs) }
         func rule(_ type: String, _ role: String) -> String {
-            #""type":"\#(type)","actor":[{"role":{"text":"recipient"},"reference":"#
+            #""type":"\#(type)","actor":[{"reference":"#
                 + #"{"identifier":{"system":"urn:cairn:role","value":"\#(role)"}}}]"#
         }
         try await twin.account.sign(rule("deny", "nurse"), about: "stranger")
@@ -217,6 +225,7 @@ import Testing
         try await stage.decide("unlink", twin.id, "stranger")
         #expect(try await readers(of: twin.id) == [true, false, false])
         #expect(try await readers(of: "stranger") == [false, true, false])
+        try await stranger.end(theirs)
         try await stage.network.restart(stage.hospital)
         #expect(try await readers(of: "stranger") == [false, true, false])
     }
@@ -271,6 +280,13 @@ extension TestMember {
 }
 
 extension TestPerson {
+    fileprivate func end(_ rule: Digest) async throws {
+        var command = WireBasisCommand()
+        command.end.basis = rule.bytes.field
+        command.end.reason = "withdrawn"
+        try await stamp("basis", Wire.encode(command))
+    }
+
     /// Signs a consent or an objection with these elements of its provision.
     @discardableResult
     fileprivate func sign(_ provision: String, about patient: String) async throws -> Digest {

@@ -157,7 +157,7 @@ import Testing
                 ("di2", link("replaced-by", "di")),
             ] { try await hospital.put("Patient", id, more) }
             #expect(try stage.patients(study) == ["ann", "cy", "di"])
-            for (id, takesPart) in [("di", true), ("di2", false), ("bob2", false)] {
+            for (id, takesPart) in [("di", true), ("di2", true), ("bob2", false)] {
                 let standing = try await stage.nurse.get("/api/v1/patients/\(id)/research").json
                 #expect(standing.items("studies").map { $0["takesPart"]?.bool } == [takesPart])
             }

@@ -92,7 +92,9 @@ package struct LinkEditor {
         var graph = around.graph
         let person = graph.person(of: staying)
         graph.removeLink(PatientPair(leaving, staying))
-        let group = graph.person(of: leaving, by: LinkBasis.manual)
+        // A Patient that is linked only through the leaving one goes with it.
+        var group = graph.person(of: leaving)
+        if group.contains(staying) { group = graph.person(of: leaving, by: LinkBasis.manual) }
         guard !group.contains(staying) else {
             throw NodeError(
                 .conflict, "these Patients are linked by decisions about a third record",

@@ -161,9 +161,7 @@ extension OperationHandler {
         of person: CombinedPatient, _ reader: RecordReader, hasGaps: Bool,
         only: ((FoundRecord) throws -> Bool)?
     ) async throws -> (rows: [[VersionRow]], conflicts: [[VersionRow]], prohibitions: [String]) {
-        let list = { (type: String) in
-            try reader.list(type, of: person).filter { try only?($0) != false }
-        }
+
         let sections = SummarySection.all
         var rows = sections.map { _ in [VersionRow]() }
         var latest = sections.map { _ in LatestByCode() }
@@ -175,7 +173,8 @@ extension OperationHandler {
         let nowMs = Int64(clamping: reader.records.clock())
         let (dispenses, shown) = try await dispenses(of: person, reader, only: only)
         for type in Set(sections.flatMap(\.types)).sorted() {
-            try await reader.scan(try list(type)) { stored in
+            let found = try reader.list(type, of: person).filter { try only?($0) != false }
+            try await reader.scan(found) { stored in
                 let record = try Record(stored)
                 if type == "AllergyIntolerance" {
                     allergies.add(record.row, record.resource, from: stored.sidecar)
