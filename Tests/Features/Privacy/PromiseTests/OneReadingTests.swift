@@ -1,3 +1,5 @@
+import ClinicalModel
+
 @testable import Cohorts
 import Contracts
 import FHIR
@@ -35,7 +37,7 @@ import Testing
         } + ["/fhir/Observation/$lastn?patient={id}&category=laboratory"]
 
     @Test func everyAnswerMeansTheSame() async throws {
-        for await seeded in Soak.cases(usual: 1, long: 6, seconds: 600) {
+        for await seeded in Soak.cases(usual: 1, long: 6, pinned: 459_250_545, seconds: 600) {
             var random = seeded.random
             try await TestNetwork.with(["Hospital", "Clinic"]) { network in
                 let stage = try await TwinStage(network, &random)
@@ -53,6 +55,20 @@ import Testing
                 try await expectNothingToOutlastAMerge(stage)
             }
         }
+    }
+
+    @Test(arguments: [
+        ("2345-7", 90.08, "mg/dL", 5.0, "mmol/L"), ("14647-2", 193.3, "mg/dL", 5.0, "mmol/L"),
+        ("2160-0", 1.0, "mg/dL", 88.4, "µmol/L"), ("4548-4", 6.54, "%", 48.0, "mmol/mol"),
+        ("29463-7", 100.0, "lbs", 45.36, "kg"), ("8310-5", 98.6, "[degF]", 37.0, "Cel"),
+    ])
+    func unitsConvertBothWays(
+        code: String, value: Double, unit: String, same: Double, other: String
+    ) throws {
+        let there = try #require(Units.convert(value, from: unit, to: other, of: code))
+        let back = try #require(Units.convert(same, from: other, to: unit, of: code))
+        #expect(abs(there / same - 1) < 0.001 && abs(back / value - 1) < 0.001)
+        #expect(Units.convert(value, from: unit, to: "s", of: code) == nil)
     }
 
     private func path(_ pattern: String, _ twin: Twin) -> String {

@@ -87,15 +87,25 @@ struct CareReader: RouteHandler {
         return try await reader.search(query)
     }
 
+    /// The FHIR ids of a Patient and those merged with it.
+    func ids(of patient: CareRecord) throws -> [String?] {
+        try [patient.id] + records.index.merged(with: patient.stored.row).map(\.row.fhirID)
+    }
+
+    /// The subject of a visit, and those merged with it, under which its records may be filed.
+    func subjects(of visit: VersionRow) throws -> [Identifier?] {
+        guard let subject = try records.index.subject(of: visit.record) else { return [nil] }
+        return try [subject] + records.index.merged(with: subject)
+    }
+
     /// This member's records of this Patient and those merged with it. A search also finds copies.
     func ownRecords(
         _ type: String, of patient: CareRecord, _ parameters: [(name: String, value: String)],
         atMost limit: Int = listMax
     ) async throws -> [CareRecord] {
-        let ids =
-            try [patient.id] + records.index.merged(with: patient.stored.row).map(\.row.fhirID)
+        let ids = try ids(of: patient)
         return try await search(type, [("patient", patient.id)] + parameters, atMost: limit)
-            .filter { !$0.isCopy && $0.patientID.map(ids.contains) == true }
+            .filter { !$0.isCopy && ids.contains($0.patientID) }
     }
 
     /// With the clinic's offset, so that its date is the clinic's day.

@@ -150,7 +150,7 @@ struct CashDesk: CareHandler {
             try find($0, clauses + IndexClause.counted($0))
         }.filter {
             try $0.row.lastUpdatedMs > afterMs && createdMs($0.row) > afterMs
-                && $0.data.subject == records.index.subject(of: visit.record)
+                && care.subjects(of: visit).contains($0.data.subject)
         }
     }
 

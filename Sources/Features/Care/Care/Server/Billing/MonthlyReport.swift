@@ -71,7 +71,8 @@ struct MonthlyReport {
             try desk.find("Condition", [.inVisit(visit.stored.row)])
             + (named.isEmpty ? [] : desk.find("Condition", [.fhirId(anyOf: named)]))
         var seen = Set<String>()
-        for found in all where found.data.subject == visit.stored.sidecar.patient {
+        for found in all where try care.subjects(of: visit.stored.row).contains(found.data.subject)
+        {
             let condition = try CareRecord(
                 await care.records.open(found.row, for: .decided, isDecided: true))
             let code = condition.json.codes("code").first

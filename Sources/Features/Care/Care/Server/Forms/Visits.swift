@@ -203,7 +203,8 @@ extension Chart {
             confirm([localized("This clinician already has an appointment at that time.")])
         }
         if try others.contains(where: {
-            try $0.record.patientID == patient.id && handler.shown($0.record) != nil
+            try handler.ids(of: patient).contains($0.record.patientID)
+                && handler.shown($0.record) != nil
         }) {
             confirm([localized("This patient already has an appointment at that time.")])
         }
@@ -297,7 +298,8 @@ extension Chart {
     fileprivate func bookedAppointment() async throws -> CareRecord? {
         guard let id = try handler.parameters.value("appointment"),
             let found = try await handler.resolve("Appointment/\(id)"),
-            found.patientID == patient.id, StatusChange.appointment.applies(to: found)
+            try handler.ids(of: patient).contains(found.patientID),
+            StatusChange.appointment.applies(to: found)
         else { return nil }
         return found
     }
