@@ -8,6 +8,7 @@ import queue
 import random
 import subprocess
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -59,6 +60,14 @@ def reported(event):
     return 0, None
 
 
+def await_reports():
+    """pynetdicom answers a report on a thread that ends by marking the association as not paused.
+    A request or a release that has paused it just before would then wait for ever."""
+    for thread in threading.enumerate():
+        if "_serve_request" in thread.name:
+            thread.join()
+
+
 @contextlib.contextmanager
 def associated(title="VIEWER", on_report=reported):
     entity = AE(title)
@@ -73,6 +82,7 @@ def associated(title="VIEWER", on_report=reported):
     try:
         yield link
     finally:
+        await_reports()
         link.release()
 
 
@@ -155,6 +165,7 @@ def steps():
 
 
 def ask(link, *references, status=0):
+    await_reports()
     request = item(TransactionUID=uid.generate_uid(), ReferencedSOPSequence=list(references))
     same(link.send_n_action(request, 1, COMMIT, COMMIT + ".1")[0].Status, status)
 
