@@ -102,13 +102,13 @@ struct ChartResults {
         }
     }
 
-    var isEmpty: Bool { table.values.isEmpty && reports.isEmpty }
+    var isEmpty: Bool { table.values.isEmpty && reports.isEmpty && !hasOlderReports }
 
     func writeResults(to html: inout HTML) {
         table.write(to: &html)
-        guard !reports.isEmpty else { return }
+        guard !reports.isEmpty || hasOlderReports else { return }
         html.section(localized("Reports"), id: "reports") { html in
-            html.worklist(reports, empty: "")
+            if !reports.isEmpty { html.worklist(reports, empty: "") }
             if hasOlderReports {
                 html.paragraph(localized("Older results are in the timeline."), style: "quiet")
             }

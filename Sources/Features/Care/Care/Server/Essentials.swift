@@ -26,7 +26,6 @@ struct Essentials {
     private var medicines = Group()
     /// Why there may be more, as sentences.
     private var gaps: [String]
-    private var mayLack = true
 
     /// - Parameters:
     ///   - chosen: the references of the records that the writer has attached.
@@ -49,8 +48,6 @@ struct Essentials {
         for entry in list.prohibited {
             try allergies.add(entry.prohibition, entry.stored, chosen: chosen, care)
         }
-        mayLack = (["AllergyIntolerance"] + MedicationList.types).contains(
-            where: care.reader.mayLack)
         for entry in list.current {
             let text = line(entry.title, entry.detail)
             if withMedicines || chosen.contains(entry.stored.row.reference) {
@@ -95,8 +92,8 @@ struct Essentials {
             }
         }
         let scope = localized("Only the records that the writer may read are listed.")
-        let caveats = gaps + (mayLack ? [scope] : [])
-        if !caveats.isEmpty { html.paragraph(caveats.joined(separator: " "), style: "quiet") }
+        // Always, since an objection hides records from the writer without a trace.
+        html.paragraph((gaps + [scope]).joined(separator: " "), style: "quiet")
     }
 
     /// For the screen, before the letter is printed.
