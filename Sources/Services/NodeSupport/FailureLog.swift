@@ -16,14 +16,23 @@ package enum FailureLog {
     /// Distinct entries within one pause.
     private static let entriesMax = 256
 
-    private static let state = Mutex(
-        (new: [Entry](), mutedUntil: [Entry: ContinuousClock.Instant]()))
+    /// The entries that wait to be logged.
+    package final class Buffer: Sendable {
+        fileprivate let state = Mutex(
+            (new: [Entry](), mutedUntil: [Entry: ContinuousClock.Instant]()))
+
+        /// An empty one.
+        package init() {}
+    }
+
+    /// One for the process, which any of its servers empties, unless a task binds its own.
+    @TaskLocal package static var buffer = Buffer()
 
     /// Logs a failure, unless it is the cancellation of a task.
     package static func note(_ what: StaticString, _ error: any Error) {
         guard !Task.isCancelled, !(error is CancellationError) else { return }
         let entry = Entry(what: "\(what)", why: error.loggedReason)
-        state.withLock { state in
+        buffer.state.withLock { state in
             guard state.mutedUntil[entry] == nil, state.mutedUntil.count < entriesMax else {
                 return
             }
@@ -51,7 +60,7 @@ package enum FailureLog {
 
     /// The entries since the last call.
     package static func take() -> [Entry] {
-        state.withLock { state in
+        buffer.state.withLock { state in
             state.mutedUntil = state.mutedUntil.filter { $0.value > .now }
             defer { state.new = [] }
             return state.new

@@ -56,15 +56,17 @@ import Testing
     }
 
     @Test func aFailureWithAFallbackIsLoggedOnceWithoutPatientData() {
-        for _ in 0..<2 {
-            let value: Int? = FailureLog.attempt("reading a letter") {
-                throw NodeError(.damaged, "Patient/secret cannot be opened")
+        // Other tests' servers empty the process's buffer.
+        FailureLog.$buffer.withValue(FailureLog.Buffer()) {
+            for _ in 0..<2 {
+                let value: Int? = FailureLog.attempt("reading a letter") {
+                    throw NodeError(.damaged, "Patient/secret cannot be opened")
+                }
+                #expect(value == nil)
             }
-            #expect(value == nil)
+            #expect(FailureLog.attempt("reading a letter") { 7 } == 7)
+            #expect(FailureLog.take().map(\.why) == ["Patient/… cannot be opened"])
         }
-        #expect(FailureLog.attempt("reading a letter") { 7 } == 7)
-        let entries = FailureLog.take().filter { $0.what == "reading a letter" }
-        #expect(entries.map(\.why) == ["Patient/… cannot be opened"])
     }
 
     @Test func aReasonNamesTheCauseAndNoContent() async {
