@@ -43,13 +43,10 @@ struct BundleAnswer {
         let kind: BundleWriter.Kind =
             outcome.kind == .transaction ? .transactionResponse : .batchResponse
         var writer = BundleWriter(kind, capacityBytes: 256 * (outcome.entries.count + 1))
-        let warnings = await reader.checkPrescriptions(in: outcome.written)
         for (place, outcome) in outcome.entries.enumerated() {
             var entry = if let known = operations[place] { known } else { try await entry(outcome) }
-            if case .written(let written) = outcome, let record = written.row?.record,
-                let warnings = warnings[record]
-            {
-                entry.response?.outcome = OperationOutcome.json(warnings.map(\.issue))
+            if case .written(let written) = outcome, !written.warnings.isEmpty {
+                entry.response?.outcome = OperationOutcome.json(written.warnings.map(\.issue))
             }
             writer.append(entry)
         }

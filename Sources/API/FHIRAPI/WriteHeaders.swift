@@ -67,10 +67,8 @@ extension FHIRHandler {
             }
         }
         if outcome.isReplay { headers[.idempotencyReplayed] = "true" }
-        var warnings = [PrescriptionWarning]()
-        if ["MedicationRequest", "MedicationAdministration"].contains(outcome.row?.type) {
-            warnings = try await reader.checkPrescriptions(in: [outcome]).flatMap(\.value)
-            headers[values: .warning] = warnings.map { "299 - \"\($0.summary)\"" }
+        for warning in outcome.warnings {
+            headers.append(HTTPField(name: .warning, value: "299 - \"\(warning.summary)\""))
         }
         let status: HTTPResponse.Status = outcome.effect == .created ? .created : .ok
         let preference = Preference(call)
@@ -80,7 +78,7 @@ extension FHIRHandler {
         if preference == .outcome {
             headers[values: .preferenceApplied].append("return=OperationOutcome")
             return Response.json(
-                OperationOutcome.json(warnings.map(\.issue)), status: status, isFHIR: true,
+                OperationOutcome.json(outcome.warnings.map(\.issue)), status: status, isFHIR: true,
                 headers: headers)
         }
         guard let row = outcome.row, !row.deleted else {

@@ -17,22 +17,6 @@ package enum PrescriptionWait: Equatable, Sendable {
     }
 }
 
-/// What the writer of a prescription is told.
-package struct PrescriptionWarning: Sendable {
-    /// Has no patient data, so that a header can carry it.
-    package let summary: String
-    /// The alert, if the writer may read the records that it quotes.
-    let detail: String?
-
-    package init(_ summary: String, detail: String? = nil) {
-        self.summary = summary
-        self.detail = detail
-    }
-
-    package var text: String { summary + (detail.map { " " + $0 } ?? "") }
-    package var issue: Issue { Issue(.businessRule, severity: .warning, text) }
-}
-
 /// The safety check, for prescriptions that were not written on the prescribing page.
 package protocol MedicationGate: Sendable {
     /// Those of this member's MedicationRequests that wait, by their records.
@@ -41,7 +25,7 @@ package protocol MedicationGate: Sendable {
     /// Checks prescriptions and doses that were just stored, and records each severe alert as a
     /// DetectedIssue. A check that fails becomes a warning too.
     func check(written orders: [VersionRow], _ writer: RecordReader) async -> [Identifier:
-        [PrescriptionWarning]]
+        [WriteWarning]]
 
     /// Refuses another medicine, dose or quantity from anybody but a practitioner, or with a severe
     /// alert.
@@ -64,13 +48,10 @@ extension RecordReader {
         return orders.isEmpty ? [:] : try await medicationGate?.waits(of: orders) ?? [:]
     }
 
-    /// Every path that writes a client's resources calls this afterwards, and passes the warnings
-    /// on.
-    package func checkPrescriptions(in outcomes: [WriteOutcome]) async -> [Identifier:
-        [PrescriptionWarning]]
-    {
-        let orders = outcomes.filter { $0.effect != .unchanged }.compactMap(\.row)
-            .filter { $0.isPrescription || $0.type == "MedicationAdministration" && !$0.deleted }
+    package func check(written rows: [VersionRow]) async -> [Identifier: [WriteWarning]] {
+        let orders = rows.filter {
+            $0.isPrescription || $0.type == "MedicationAdministration" && !$0.deleted
+        }
         return orders.isEmpty ? [:] : await medicationGate?.check(written: orders, self) ?? [:]
     }
 }

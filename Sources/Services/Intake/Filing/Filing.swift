@@ -242,11 +242,8 @@ struct Filing {
                 let written = try await reader.commit(transaction.entries, files: contents)
                 outcome.provenance = "Provenance/\(provenance)"
                 outcome.entries = Array(written.prefix(transaction.importedCount))
-                let alerts = await reader.checkPrescriptions(in: outcome.entries)
                 outcome.warnings.insert(
-                    contentsOf: outcome.entries.flatMap { entry in
-                        entry.row.flatMap { alerts[$0.record] }?.map(\.text) ?? []
-                    }, at: 0)
+                    contentsOf: outcome.entries.flatMap(\.warnings).map(\.text), at: 0)
                 outcome.created = written.prefix(ownCount).count { $0.effect == .created } + files
                 outcome.updated = written.count { [.updated, .deleted].contains($0.effect) }
                 return outcome

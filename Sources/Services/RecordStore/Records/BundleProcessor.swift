@@ -48,12 +48,12 @@ package struct BundleProcessor: Sendable {
     package func process(_ body: [UInt8]) async throws -> BundleOutcome {
         let bundle = try read(bundle: body)
         switch bundle.kind {
-        case .transaction: return try await transaction(bundle)
+        case .transaction: return await request.checked(try await transaction(bundle))
         case .batch where request.provenance != nil:
             throw NodeError(
                 .badRequest, "X-Provenance is not supported for a batch",
                 hint: "send a transaction, or each resource with a request of its own")
-        case .batch: return try await batch(bundle)
+        case .batch: return await request.checked(try await batch(bundle))
         default:
             throw NodeError(
                 .unprocessable, "only bundles of type transaction or batch can be processed",
@@ -76,7 +76,7 @@ package struct BundleProcessor: Sendable {
         for bytes in files.values { try records.files.checkLength(UInt64(bytes.count)) }
         try records.committer.space.check(
             forBytes: files.values.reduce(0) { $0 + UInt64($1.count) })
-        return try await transaction(try read(bundle: body), files: files)
+        return await request.checked(try await transaction(try read(bundle: body), files: files))
     }
 
     private func read(bundle body: [UInt8]) throws -> BundleReader {

@@ -141,10 +141,18 @@ extension Records {
             sensitivity: sensitivity)
     }
 
-    /// Plans and commits one write, replanning after a concurrent write unless that breaks the
-    /// caller's condition.
+    /// Plans, commits and checks one write.
     func single(
         _ request: WriteRequest, _ repeated: RepeatedWrite, on selector: ResourceSelector? = nil,
+        _ plan: (Planner) async throws -> PlannedWrite?
+    ) async throws -> WriteOutcome {
+        await request.checked([try await commit(request, repeated, on: selector, plan)])[0]
+    }
+
+    /// Plans and commits one write, replanning after a concurrent write unless that breaks the
+    /// caller's condition.
+    private func commit(
+        _ request: WriteRequest, _ repeated: RepeatedWrite, on selector: ResourceSelector?,
         _ plan: (Planner) async throws -> PlannedWrite?
     ) async throws -> WriteOutcome {
         let idempotency = try replays.reservation(request, entry: 0)

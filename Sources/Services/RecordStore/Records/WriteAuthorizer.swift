@@ -39,6 +39,9 @@ package protocol WriteAuthorizer: Sendable {
     /// Refuses an author whose access is suspended.
     func requireNotSuspended(_ author: Identifier) throws
 
+    /// Checks versions that were just committed; gives the warnings by record.
+    func check(written rows: [VersionRow]) async -> [Identifier: [WriteWarning]]
+
     /// Applies the rate limit on transactions of contracts other than `records`.
     func requireRoom(forQuestionOf caller: Caller) throws
     /// Applies the rate limit on transactions about keys and members.

@@ -66,6 +66,8 @@ package struct WriteRequest: Sendable {
     package var unmodifiedSinceMs: Int64?
     /// Whether a single update that changes nothing is left unwritten.
     package var skipsUnchanged = false
+    /// Whether its author has just answered the safety check of exactly this content.
+    package var isReviewed = false
 
     package init(
         caller: Caller, stamp: StampedRequest? = nil, idempotencyKey: String? = nil,
@@ -103,6 +105,8 @@ package struct WriteOutcome: Sendable {
     package let isReplay: Bool
     /// A small resource that was just written, so that the response need not read it back.
     package var written: StoredVersion?
+    /// Whoever answers the author passes these on.
+    package internal(set) var warnings: [WriteWarning] = []
 
     package init(
         effect: Effect, row: VersionRow?, receipt: WriteReceipt?, isReplay: Bool = false

@@ -33,15 +33,10 @@ struct CorrectionAccess {
     }
 
     /// Writes the entries of a transaction as the caller.
-    ///
-    /// - Parameter isMove: whether its prescriptions need a check against their new patient.
     @discardableResult
-    func write(_ entries: [JSONObject], isMove: Bool = false) async throws -> [VersionRow] {
+    func write(_ entries: [JSONObject]) async throws -> [VersionRow] {
         let request = WriteRequest(caller: reader.request.caller, reader: reader)
-        let written = try await BundleProcessor(reader.records, request).write(entries)
-        let moved = written.filter { isMove && $0.row?.type == "MedicationRequest" }
-        _ = await reader.checkPrescriptions(in: moved)
-        return written.compactMap(\.row)
+        return try await BundleProcessor(reader.records, request).write(entries).compactMap(\.row)
     }
 
     /// A record by its ledger id; `nil` alike where it is unknown, deleted or hidden.

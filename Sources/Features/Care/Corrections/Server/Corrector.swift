@@ -89,8 +89,8 @@ struct Corrector {
     }
 
     func plausibility() async throws -> Plausibility {
-        Plausibility(
-            node.access, patient: try await node.records.open(patient, for: .rule).parsed())
+        try await Plausibility(
+            node.access, patient: node.records.open(patient, for: .rule).parsed())
     }
 
     /// Refuses a correction of a version that is no longer the newest.
@@ -135,7 +135,7 @@ struct Corrector {
             try requests.answer(
                 $0, outcome: outcome, reason: correction == .move ? nil : reason, by: author)
         }
-        let written = try await reader.corrections.write(entries, isMove: correction == .move)
+        let written = try await reader.corrections.write(entries)
         await requests.close(settled)
         // Records the time after which a read counts as a read of the new version.
         await node.access.corrections.refresh()

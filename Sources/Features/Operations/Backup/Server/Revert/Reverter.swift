@@ -187,10 +187,9 @@ struct Reverter: RouteHandler {
     private func write(_ entries: [JSONObject]) async throws -> NodeError? {
         let request = try WriteRequest(caller: caller, base: call.serverBase, reader: reader)
         do {
-            let outcomes = try await services.withWriteRules {
+            _ = try await services.withWriteRules {
                 try await BundleProcessor(records, request).write(entries)
             }
-            _ = try await reader.checkPrescriptions(in: outcomes)
             return nil
         } catch let error as NodeError
             where ![.unavailable, .busy, .storageFull, .halted].contains(error.code)

@@ -195,10 +195,12 @@ extension PrescriptionHandler {
             stamp.signature = given.signature
             signed = stamp
         }
-        let request = WriteRequest(
+        var request = WriteRequest(
             caller: caller, stamp: signed,
             idempotencyKey: "prescribe-\(draft.key)",
             base: call.serverBase, reader: reader)
+        // A check now would find the prescription that this one is about to replace.
+        request.isReviewed = true
         let outcome = try await records.create(
             type: "MedicationRequest", body: try await content(draft), request)
         guard let row = outcome.row, let source = try await issuer.source(row.record) else {

@@ -5,13 +5,13 @@ import Sharing
 /// Severe alerts as DetectedIssues: raised when a prescription is written, until they are
 /// overridden.
 extension Issuer {
-    private static let unchecked = PrescriptionWarning(
+    private static let unchecked = WriteWarning(
         "The record is stored, but its safety check failed. Check it yourself.")
 
     func check(written orders: [VersionRow], _ writer: RecordReader) async -> [Identifier:
-        [PrescriptionWarning]]
+        [WriteWarning]]
     {
-        var warnings = [Identifier: [PrescriptionWarning]]()
+        var warnings = [Identifier: [WriteWarning]]()
         var checks = RecordChecks()
         for row in orders {
             do {
@@ -36,7 +36,7 @@ extension Issuer {
 
     /// A warning if a dose was given of a prescription that waits, and that the writer may read.
     private func check(dose row: VersionRow, _ writer: RecordReader, _ checks: inout RecordChecks)
-        async throws -> PrescriptionWarning?
+        async throws -> WriteWarning?
     {
         let dose = try await records.open(row, for: .rule).parsed()
         guard dose.counts,
@@ -46,22 +46,22 @@ extension Issuer {
             try writer.judge(source.found, .read).decision.isPermitted
         else { return nil }
         if try await needsCountersignature(source) {
-            return PrescriptionWarning(
+            return WriteWarning(
                 "The dose is stored, but no prescriber has signed its prescription. Tell a doctor "
                     + "now.")
         }
         guard try await awaitsOverride(source, &checks) else { return nil }
-        return PrescriptionWarning(
+        return WriteWarning(
             "The dose is stored, but its prescription has a severe safety alert and must not be "
                 + "given. Tell a doctor now.")
     }
 
     private func check(_ source: Source, _ writer: RecordReader, _ checks: inout RecordChecks)
-        async throws -> [PrescriptionWarning]
+        async throws -> [WriteWarning]
     {
         let report = try await reports(on: source, &checks)[0]
         let open = try await openAlerts(in: report, of: source)
-        var warnings = [PrescriptionWarning]()
+        var warnings = [WriteWarning]()
         if !open.isEmpty {
             let issues = await FailureLog.attempt("recording an alert") {
                 try await raise(open.alerts, of: source, as: writer.request.caller)
@@ -78,23 +78,23 @@ extension Issuer {
                             : "The treatment goes on, and a doctor is asked to review it."
                 let name = issues.map { " (\($0[place]))" } ?? ""
                 warnings.append(
-                    PrescriptionWarning(
+                    WriteWarning(
                         "Severe safety alert\(name). \(consequence)",
                         detail: try mayQuote(alert, to: writer) ? alert.text : nil))
             }
         }
         if try await needsCountersignature(source) {
             warnings.append(
-                PrescriptionWarning(
+                WriteWarning(
                     "It is not dispensed or given until a practitioner countersigns it."))
         }
         if !report.recognised {
             warnings.append(
-                PrescriptionWarning("The medicine is not in the formulary. Check it yourself."))
+                WriteWarning("The medicine is not in the formulary. Check it yourself."))
         }
         if report.hasUnreadRecords {
             warnings.append(
-                PrescriptionWarning(
+                WriteWarning(
                     "An allergy, problem or medicine of the patient has only a code that cannot be "
                         + "read. Check it yourself."))
         }
