@@ -243,7 +243,7 @@ package struct MissingMemberFinder: Sendable {
             return (.unreachable, patients.first?.row.record)
         }
         return try patients.first { patient in
-            // Records stay with a duplicate that the member merged, which needs its own share.
+            // A duplicate that the member merged has records too, which may not have come.
             for entry in try reader.records.index.ask({ try $0.entries(patient.row.record) }) {
                 guard entry.parameter == "link", case .reference("Patient"?, let id) = entry.value
                 else { continue }

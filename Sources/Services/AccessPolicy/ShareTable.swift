@@ -19,6 +19,8 @@ package final class ShareTable: Sendable {
         var hasHad = false
         /// Incoming shares by local patient id, where known.
         var bases: [Identifier: Set<Digest>] = [:]
+        /// The subjects that are in `bases` because the custodian has merged them, by share.
+        var merged: [Digest: [Identifier]] = [:]
         /// Incoming shares that return the answer to an order, by the answer's record.
         var answers: [Identifier: Set<Digest>] = [:]
         /// Shares suspended because the patient objects to this member.
@@ -261,12 +263,24 @@ package final class ShareTable: Sendable {
         }
     }
 
-    /// Takes note of what the patient behind a share forbids this member.
-    package func withhold(_ id: Digest, _ progress: WireShareProgress) {
+    /// Takes note of what the patient behind a share forbids this member, and of who is merged with
+    /// her.
+    package func follow(_ id: Digest, _ progress: WireShareProgress, _ keystore: Keystore) throws {
         let rules = progress.forbidden.map { $0.rule(under: id, to: member) }
+        let merged = try subjects(ofCopies: progress.merged.records, keystore)
         state.withLock { state in
+            for subject in state.merged[id] ?? [] { state.bases[subject]?.remove(id) }
+            for subject in merged { state.bases[subject, default: []].insert(id) }
+            state.merged[id] = merged.isEmpty ? nil : merged
             if progress.withheld { state.withheld.insert(id) } else { state.withheld.remove(id) }
             state.forbidden[id] = rules.isEmpty ? nil : rules
+        }
+    }
+
+    /// The subjects under which other members' Patients are filed here, by their records.
+    package func subjects(ofCopies patients: [Data], _ keystore: Keystore) throws -> [Identifier] {
+        try patients.compactMap { Identifier($0) }.map {
+            try keystore.patient(named: "\($0)") { nil }
         }
     }
 
@@ -318,6 +332,7 @@ package final class ShareTable: Sendable {
             let share = state.shares.removeValue(forKey: id)
             state.withheld.remove(id)
             state.forbidden[id] = nil
+            state.merged[id] = nil
             guard let sender = share.flatMap({ Identifier($0.custodian) }) else { return }
             state.had[sender]?.remove(id)
             if state.had[sender]?.isEmpty == true { state.had[sender] = nil }

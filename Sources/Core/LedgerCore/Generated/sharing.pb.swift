@@ -649,65 +649,104 @@ package nonisolated struct WireSharedSidecar: Sendable {
 }
 
 /// What a custodian's node gives, one share at a time.
-package nonisolated struct WireShareBatch: Sendable {
+package nonisolated struct WireShareBatch: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// 32 bytes; empty: there is nothing new
-  package var share: Data = Data()
+  package var share: Data {
+    get {_storage._share}
+    set {_uniqueStorage()._share = newValue}
+  }
 
   package var keyring: WireSignedKeyring {
-    get {_keyring ?? WireSignedKeyring()}
-    set {_keyring = newValue}
+    get {_storage._keyring ?? WireSignedKeyring()}
+    set {_uniqueStorage()._keyring = newValue}
   }
   /// Returns true if `keyring` has been explicitly set.
-  package var hasKeyring: Bool {self._keyring != nil}
+  package var hasKeyring: Bool {_storage._keyring != nil}
   /// Clears the value of `keyring`. Subsequent reads from it will return its default value.
-  package mutating func clearKeyring() {self._keyring = nil}
+  package mutating func clearKeyring() {_uniqueStorage()._keyring = nil}
 
   /// exact bytes of those that wrote the versions
-  package var intents: [Data] = []
+  package var intents: [Data] {
+    get {_storage._intents}
+    set {_uniqueStorage()._intents = newValue}
+  }
 
-  package var versions: [WireSharedVersion] = []
+  package var versions: [WireSharedVersion] {
+    get {_storage._versions}
+    set {_uniqueStorage()._versions = newValue}
+  }
 
   /// the first of the files that were asked for; without a version: there is none
-  package var file: Bool = false
+  package var file: Bool {
+    get {_storage._file}
+    set {_uniqueStorage()._file = newValue}
+  }
 
   /// up to this place all versions have come with it
-  package var height: UInt64 = 0
+  package var height: UInt64 {
+    get {_storage._height}
+    set {_uniqueStorage()._height = newValue}
+  }
 
   /// 32 bytes each: erasures and shares of which the custodian lacks the receipt
-  package var lacking: [Data] = []
+  package var lacking: [Data] {
+    get {_storage._lacking}
+    set {_uniqueStorage()._lacking = newValue}
+  }
 
   /// 16 bytes
-  package var locator: Data = Data()
+  package var locator: Data {
+    get {_storage._locator}
+    set {_uniqueStorage()._locator = newValue}
+  }
 
   /// 16 bytes each: records that the share does not reach any more
-  package var withdrawn: [Data] = []
+  package var withdrawn: [Data] {
+    get {_storage._withdrawn}
+    set {_uniqueStorage()._withdrawn = newValue}
+  }
 
   /// the patient objects to the grantee: nobody reads what is there
-  package var withheld: Bool = false
+  package var withheld: Bool {
+    get {_storage._withheld}
+    set {_uniqueStorage()._withheld = newValue}
+  }
 
   /// up to here the custodian has the grantee's reads
   package var told: WireToldPlace {
-    get {_told ?? WireToldPlace()}
-    set {_told = newValue}
+    get {_storage._told ?? WireToldPlace()}
+    set {_uniqueStorage()._told = newValue}
   }
   /// Returns true if `told` has been explicitly set.
-  package var hasTold: Bool {self._told != nil}
+  package var hasTold: Bool {_storage._told != nil}
   /// Clears the value of `told`. Subsequent reads from it will return its default value.
-  package mutating func clearTold() {self._told = nil}
+  package mutating func clearTold() {_uniqueStorage()._told = nil}
 
   /// the patient objects to these parts: provisions, and what they leave untouched
-  package var forbidden: [WireShareTerms] = []
+  package var forbidden: [WireShareTerms] {
+    get {_storage._forbidden}
+    set {_uniqueStorage()._forbidden = newValue}
+  }
+
+  /// beside `withheld` and `forbidden`: their records come too
+  package var merged: WireMergedPatients {
+    get {_storage._merged ?? WireMergedPatients()}
+    set {_uniqueStorage()._merged = newValue}
+  }
+  /// Returns true if `merged` has been explicitly set.
+  package var hasMerged: Bool {_storage._merged != nil}
+  /// Clears the value of `merged`. Subsequent reads from it will return its default value.
+  package mutating func clearMerged() {_uniqueStorage()._merged = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _keyring: WireSignedKeyring? = nil
-  fileprivate var _told: WireToldPlace? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct WireWantedFile: Sendable {
@@ -752,6 +791,32 @@ package nonisolated struct WireShareProgress: Sendable {
 
   /// likewise
   package var forbidden: [WireShareTerms] = []
+
+  /// likewise; absent: the node takes no other Patient's records
+  package var merged: WireMergedPatients {
+    get {_merged ?? WireMergedPatients()}
+    set {_merged = newValue}
+  }
+  /// Returns true if `merged` has been explicitly set.
+  package var hasMerged: Bool {self._merged != nil}
+  /// Clears the value of `merged`. Subsequent reads from it will return its default value.
+  package mutating func clearMerged() {self._merged = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _merged: WireMergedPatients? = nil
+}
+
+/// The custodian's Patients that are merged with the one that a share names.
+package nonisolated struct WireMergedPatients: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// 16 bytes each, sorted
+  package var records: [Data] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -870,47 +935,42 @@ package nonisolated struct WireKeptShare: Sendable {
 
 /// --- emergency sets: what other members keep of a patient for the day on which the custodian is away ---
 /// Sealed under a secret of which each holder has a part (escrow.proto, HeldSet).
-package nonisolated struct WireEmergencySet: @unchecked Sendable {
+package nonisolated struct WireEmergencySet: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// 16 bytes, and
-  package var handle: Data {
-    get {_storage._handle}
-    set {_uniqueStorage()._handle = newValue}
-  }
+  package var handle: Data = Data()
 
   /// 32 bytes: what the slots of the versions are sealed under
-  package var key: Data {
-    get {_storage._key}
-    set {_uniqueStorage()._key = newValue}
-  }
+  package var key: Data = Data()
 
   /// versions and intents alone
   package var batch: WireShareBatch {
-    get {_storage._batch ?? WireShareBatch()}
-    set {_uniqueStorage()._batch = newValue}
+    get {_batch ?? WireShareBatch()}
+    set {_batch = newValue}
   }
   /// Returns true if `batch` has been explicitly set.
-  package var hasBatch: Bool {_storage._batch != nil}
+  package var hasBatch: Bool {self._batch != nil}
   /// Clears the value of `batch`. Subsequent reads from it will return its default value.
-  package mutating func clearBatch() {_uniqueStorage()._batch = nil}
+  package mutating func clearBatch() {self._batch = nil}
 
   package var note: WireEmergencyNote {
-    get {_storage._note ?? WireEmergencyNote()}
-    set {_uniqueStorage()._note = newValue}
+    get {_note ?? WireEmergencyNote()}
+    set {_note = newValue}
   }
   /// Returns true if `note` has been explicitly set.
-  package var hasNote: Bool {_storage._note != nil}
+  package var hasNote: Bool {self._note != nil}
   /// Clears the value of `note`. Subsequent reads from it will return its default value.
-  package mutating func clearNote() {_uniqueStorage()._note = nil}
+  package mutating func clearNote() {self._note = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _batch: WireShareBatch? = nil
+  fileprivate var _note: WireEmergencyNote? = nil
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -2014,88 +2074,153 @@ nonisolated extension WireSharedSidecar: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension WireShareBatch: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ShareBatch"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}share\0\u{1}keyring\0\u{1}intents\0\u{1}versions\0\u{1}file\0\u{1}height\0\u{1}lacking\0\u{1}locator\0\u{1}withdrawn\0\u{1}withheld\0\u{1}told\0\u{1}forbidden\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}share\0\u{1}keyring\0\u{1}intents\0\u{1}versions\0\u{1}file\0\u{1}height\0\u{1}lacking\0\u{1}locator\0\u{1}withdrawn\0\u{1}withheld\0\u{1}told\0\u{1}forbidden\0\u{1}merged\0")
+
+  fileprivate class _StorageClass {
+    var _share: Data = Data()
+    var _keyring: WireSignedKeyring? = nil
+    var _intents: [Data] = []
+    var _versions: [WireSharedVersion] = []
+    var _file: Bool = false
+    var _height: UInt64 = 0
+    var _lacking: [Data] = []
+    var _locator: Data = Data()
+    var _withdrawn: [Data] = []
+    var _withheld: Bool = false
+    var _told: WireToldPlace? = nil
+    var _forbidden: [WireShareTerms] = []
+    var _merged: WireMergedPatients? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _share = source._share
+      _keyring = source._keyring
+      _intents = source._intents
+      _versions = source._versions
+      _file = source._file
+      _height = source._height
+      _lacking = source._lacking
+      _locator = source._locator
+      _withdrawn = source._withdrawn
+      _withheld = source._withheld
+      _told = source._told
+      _forbidden = source._forbidden
+      _merged = source._merged
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.share) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._keyring) }()
-      case 3: try { try decoder.decodeRepeatedBytesField(value: &self.intents) }()
-      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.versions) }()
-      case 5: try { try decoder.decodeSingularBoolField(value: &self.file) }()
-      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.height) }()
-      case 7: try { try decoder.decodeRepeatedBytesField(value: &self.lacking) }()
-      case 8: try { try decoder.decodeSingularBytesField(value: &self.locator) }()
-      case 9: try { try decoder.decodeRepeatedBytesField(value: &self.withdrawn) }()
-      case 10: try { try decoder.decodeSingularBoolField(value: &self.withheld) }()
-      case 11: try { try decoder.decodeSingularMessageField(value: &self._told) }()
-      case 12: try { try decoder.decodeRepeatedMessageField(value: &self.forbidden) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._share) }()
+        case 2: try { try decoder.decodeSingularMessageField(value: &_storage._keyring) }()
+        case 3: try { try decoder.decodeRepeatedBytesField(value: &_storage._intents) }()
+        case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._versions) }()
+        case 5: try { try decoder.decodeSingularBoolField(value: &_storage._file) }()
+        case 6: try { try decoder.decodeSingularUInt64Field(value: &_storage._height) }()
+        case 7: try { try decoder.decodeRepeatedBytesField(value: &_storage._lacking) }()
+        case 8: try { try decoder.decodeSingularBytesField(value: &_storage._locator) }()
+        case 9: try { try decoder.decodeRepeatedBytesField(value: &_storage._withdrawn) }()
+        case 10: try { try decoder.decodeSingularBoolField(value: &_storage._withheld) }()
+        case 11: try { try decoder.decodeSingularMessageField(value: &_storage._told) }()
+        case 12: try { try decoder.decodeRepeatedMessageField(value: &_storage._forbidden) }()
+        case 13: try { try decoder.decodeSingularMessageField(value: &_storage._merged) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.share.isEmpty {
-      try visitor.visitSingularBytesField(value: self.share, fieldNumber: 1)
-    }
-    try { if let v = self._keyring {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    } }()
-    if !self.intents.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.intents, fieldNumber: 3)
-    }
-    if !self.versions.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.versions, fieldNumber: 4)
-    }
-    if self.file != false {
-      try visitor.visitSingularBoolField(value: self.file, fieldNumber: 5)
-    }
-    if self.height != 0 {
-      try visitor.visitSingularUInt64Field(value: self.height, fieldNumber: 6)
-    }
-    if !self.lacking.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.lacking, fieldNumber: 7)
-    }
-    if !self.locator.isEmpty {
-      try visitor.visitSingularBytesField(value: self.locator, fieldNumber: 8)
-    }
-    if !self.withdrawn.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.withdrawn, fieldNumber: 9)
-    }
-    if self.withheld != false {
-      try visitor.visitSingularBoolField(value: self.withheld, fieldNumber: 10)
-    }
-    try { if let v = self._told {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-    } }()
-    if !self.forbidden.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.forbidden, fieldNumber: 12)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._share.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._share, fieldNumber: 1)
+      }
+      try { if let v = _storage._keyring {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+      } }()
+      if !_storage._intents.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._intents, fieldNumber: 3)
+      }
+      if !_storage._versions.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._versions, fieldNumber: 4)
+      }
+      if _storage._file != false {
+        try visitor.visitSingularBoolField(value: _storage._file, fieldNumber: 5)
+      }
+      if _storage._height != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._height, fieldNumber: 6)
+      }
+      if !_storage._lacking.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._lacking, fieldNumber: 7)
+      }
+      if !_storage._locator.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._locator, fieldNumber: 8)
+      }
+      if !_storage._withdrawn.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._withdrawn, fieldNumber: 9)
+      }
+      if _storage._withheld != false {
+        try visitor.visitSingularBoolField(value: _storage._withheld, fieldNumber: 10)
+      }
+      try { if let v = _storage._told {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+      } }()
+      if !_storage._forbidden.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._forbidden, fieldNumber: 12)
+      }
+      try { if let v = _storage._merged {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: WireShareBatch, rhs: WireShareBatch) -> Bool {
-    if lhs.share != rhs.share {return false}
-    if lhs._keyring != rhs._keyring {return false}
-    if lhs.intents != rhs.intents {return false}
-    if lhs.versions != rhs.versions {return false}
-    if lhs.file != rhs.file {return false}
-    if lhs.height != rhs.height {return false}
-    if lhs.lacking != rhs.lacking {return false}
-    if lhs.locator != rhs.locator {return false}
-    if lhs.withdrawn != rhs.withdrawn {return false}
-    if lhs.withheld != rhs.withheld {return false}
-    if lhs._told != rhs._told {return false}
-    if lhs.forbidden != rhs.forbidden {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._share != rhs_storage._share {return false}
+        if _storage._keyring != rhs_storage._keyring {return false}
+        if _storage._intents != rhs_storage._intents {return false}
+        if _storage._versions != rhs_storage._versions {return false}
+        if _storage._file != rhs_storage._file {return false}
+        if _storage._height != rhs_storage._height {return false}
+        if _storage._lacking != rhs_storage._lacking {return false}
+        if _storage._locator != rhs_storage._locator {return false}
+        if _storage._withdrawn != rhs_storage._withdrawn {return false}
+        if _storage._withheld != rhs_storage._withheld {return false}
+        if _storage._told != rhs_storage._told {return false}
+        if _storage._forbidden != rhs_storage._forbidden {return false}
+        if _storage._merged != rhs_storage._merged {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2138,7 +2263,7 @@ nonisolated extension WireWantedFile: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension WireShareProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ShareProgress"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}share\0\u{1}height\0\u{1}locator\0\u{1}segments\0\u{1}files\0\u{1}withheld\0\u{1}forbidden\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}share\0\u{1}height\0\u{1}locator\0\u{1}segments\0\u{1}files\0\u{1}withheld\0\u{1}forbidden\0\u{1}merged\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2153,12 +2278,17 @@ nonisolated extension WireShareProgress: SwiftProtobuf.Message, SwiftProtobuf._M
       case 5: try { try decoder.decodeRepeatedMessageField(value: &self.files) }()
       case 6: try { try decoder.decodeSingularBoolField(value: &self.withheld) }()
       case 7: try { try decoder.decodeRepeatedMessageField(value: &self.forbidden) }()
+      case 8: try { try decoder.decodeSingularMessageField(value: &self._merged) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.share.isEmpty {
       try visitor.visitSingularBytesField(value: self.share, fieldNumber: 1)
     }
@@ -2180,6 +2310,9 @@ nonisolated extension WireShareProgress: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.forbidden.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.forbidden, fieldNumber: 7)
     }
+    try { if let v = self._merged {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2191,6 +2324,37 @@ nonisolated extension WireShareProgress: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.files != rhs.files {return false}
     if lhs.withheld != rhs.withheld {return false}
     if lhs.forbidden != rhs.forbidden {return false}
+    if lhs._merged != rhs._merged {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireMergedPatients: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".MergedPatients"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}records\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedBytesField(value: &self.records) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.records.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.records, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireMergedPatients, rhs: WireMergedPatients) -> Bool {
+    if lhs.records != rhs.records {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2363,88 +2527,46 @@ nonisolated extension WireEmergencySet: SwiftProtobuf.Message, SwiftProtobuf._Me
   package static let protoMessageName: String = _protobuf_package + ".EmergencySet"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}handle\0\u{1}key\0\u{1}batch\0\u{1}note\0")
 
-  fileprivate class _StorageClass {
-    var _handle: Data = Data()
-    var _key: Data = Data()
-    var _batch: WireShareBatch? = nil
-    var _note: WireEmergencyNote? = nil
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _handle = source._handle
-      _key = source._key
-      _batch = source._batch
-      _note = source._note
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._handle) }()
-        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._key) }()
-        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._batch) }()
-        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._note) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.handle) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.key) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._batch) }()
+      case 4: try { try decoder.decodeSingularMessageField(value: &self._note) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if !_storage._handle.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._handle, fieldNumber: 1)
-      }
-      if !_storage._key.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._key, fieldNumber: 2)
-      }
-      try { if let v = _storage._batch {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-      } }()
-      try { if let v = _storage._note {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-      } }()
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.handle.isEmpty {
+      try visitor.visitSingularBytesField(value: self.handle, fieldNumber: 1)
     }
+    if !self.key.isEmpty {
+      try visitor.visitSingularBytesField(value: self.key, fieldNumber: 2)
+    }
+    try { if let v = self._batch {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
+    try { if let v = self._note {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: WireEmergencySet, rhs: WireEmergencySet) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._handle != rhs_storage._handle {return false}
-        if _storage._key != rhs_storage._key {return false}
-        if _storage._batch != rhs_storage._batch {return false}
-        if _storage._note != rhs_storage._note {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.handle != rhs.handle {return false}
+    if lhs.key != rhs.key {return false}
+    if lhs._batch != rhs._batch {return false}
+    if lhs._note != rhs._note {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

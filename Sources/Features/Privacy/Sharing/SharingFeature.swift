@@ -84,7 +84,8 @@ extension ShareExchange: RecordHolderSource {
             guard let given = try ShareSender.Given(id, share, basis, sender.vault.keystore),
                 let patient = given.patient, let grantee = Identifier(share.grantee),
                 let subject = try access.records.index.subject(of: patient),
-                subjects.contains(subject),
+                try subjects.contains(subject)
+                    || !subjects.isDisjoint(with: access.records.index.merged(with: subject)),
                 given.records.isEmpty || !names.isDisjoint(with: given.records)
             else { continue }
             members.insert(grantee)

@@ -69,7 +69,7 @@ final class CopyFollower: Sendable {
             // First, so that a change meanwhile is looked at again.
             waiting.withLock { _ = $0.shares.remove(id) }
             do {
-                shares.withhold(id, try keystore.kept(id)?.progress ?? WireShareProgress())
+                try shares.follow(id, keystore.kept(id)?.progress ?? WireShareProgress(), keystore)
                 if !share.isByEmergency, let terms = try keystore.shareTerms(share.terms) {
                     try shares.note(id, terms, keystore)
                 }

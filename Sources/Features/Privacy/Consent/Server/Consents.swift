@@ -201,7 +201,7 @@ package final class Consents: Sendable {
     /// latest changes.
     package func restore() throws {
         for (id, share) in shares.had() {
-            shares.withhold(id, try keystore.kept(id)?.progress ?? WireShareProgress())
+            try shares.follow(id, keystore.kept(id)?.progress ?? WireShareProgress(), keystore)
             guard !share.isByEmergency, let terms = try keystore.shareTerms(share.terms) else {
                 continue
             }

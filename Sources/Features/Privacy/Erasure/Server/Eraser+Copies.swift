@@ -182,7 +182,9 @@ extension Eraser {
         if let terms = try keystore.shareTerms(share.terms), !terms.isOfOne,
             let patient = Identifier(terms.patient)
         {
-            return try patients.contains(keystore.patient(named: "\(patient)") { nil })
+            let merged = try keystore.kept(id)?.progress.merged.records ?? []
+            return try !patients.isDisjoint(
+                with: table.subjects(ofCopies: [patient.bytes.field] + merged, keystore))
         }
         let known = try keystore.copies(of: id).compactMap { try index.subject(of: $0.record) }
         return known.isEmpty || !patients.isDisjoint(with: known)

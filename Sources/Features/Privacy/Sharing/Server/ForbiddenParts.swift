@@ -113,6 +113,7 @@ extension ShareSender {
         batch.share = share.share
         batch.withheld = forbidden.isAll
         batch.forbidden = forbidden.parts
+        batch.merged = share.merged
         if !forbidden.parts.isEmpty {
             batch.withdrawn = try issues(
                 barredBy: forbidden.rules, in: given, through: share.height)
@@ -128,16 +129,21 @@ extension ShareSender {
 extension ShareReceiver {
     fileprivate static let forbiddenBytesMax = 64 * 1_024
 
-    /// Stores what a share's patient forbids this member.
+    /// Stores what a share's patient forbids this member, and who is merged with her.
     func note(forbidden batch: WireShareBatch, of id: Digest, _ earlier: WireKeptShare) throws {
-        guard batch.forbidden.sizeBytes <= ShareReceiver.forbiddenBytesMax else {
+        let sizeBytes = batch.forbidden.sizeBytes + Wire.encode(batch.merged).count
+        guard sizeBytes <= ShareReceiver.forbiddenBytesMax else {
             throw NodeError(.tooLarge, "the share's objections exceed the size limit")
         }
         var kept = earlier
         kept.progress.withheld = batch.withheld
         kept.progress.forbidden = batch.forbidden
-        // Records that are permitted again were never sent, so fetch the share from its start.
-        let isLess = !earlier.progress.forbidden.allSatisfy(batch.forbidden.contains)
+        kept.progress.merged = batch.merged
+        // Records that are permitted again, or merged now, were never sent, so fetch the share from
+        // its start.
+        let isLess =
+            !earlier.progress.forbidden.allSatisfy(batch.forbidden.contains)
+            || !batch.merged.records.allSatisfy(earlier.progress.merged.records.contains)
         if isLess {
             kept.progress.height = 0
             kept.progress.locator = Data()
@@ -146,6 +152,6 @@ extension ShareReceiver {
         try vault.keystore.keep(
             kept, of: id, durable: batch.withheld || !batch.forbidden.isEmpty)
         if isLess { arriving.expectAgain(id) }
-        table.withhold(id, kept.progress)
+        try table.follow(id, kept.progress, vault.keystore)
     }
 }

@@ -36,7 +36,7 @@ extension ShareExchange {
             defer { turn.end() }
             var progress = try keystore.kept(id)?.progress ?? WireShareProgress()
             if isOrphaned { progress.withheld = true }
-            table.withhold(id, progress)
+            try table.follow(id, progress, keystore)
             guard progress.withheld else { continue }
             let records = Set(try keystore.copies(of: id).map(\.record))
             guard !records.isEmpty else { continue }

@@ -20,7 +20,7 @@ package final class ShareReceiver: Sendable {
     let identity: NodeIdentity
     /// Whether keyrings may be encrypted to X25519 alone.
     private let byX25519: Bool
-    private let eraser: Eraser
+    let eraser: Eraser
     let receipts: ReceiptFolder
     private let space: SpaceGuard
     private let grown: GrownLabels
@@ -95,6 +95,8 @@ package final class ShareReceiver: Sendable {
             // Request nothing for a share that this member suspended itself.
             if table.isWithheld(id), !progress.withheld { continue }
             progress.share = id.bytes.field
+            // Even an empty list tells the custodian that this node takes merged Patients.
+            if !progress.hasMerged { progress.merged = WireMergedPatients() }
             progress.segments = arriving[id]?.segments ?? 0
             list.shares.append(progress)
         }
@@ -183,9 +185,14 @@ package final class ShareReceiver: Sendable {
         else { return nil }
         var kept = try vault.keystore.kept(id) ?? WireKeptShare()
         let withdrawn = Set(batch.withdrawn.compactMap { Identifier($0) })
-        // A batch without a keyring carries only the patient's objections.
+        // A batch without a keyring carries only the patient's objections and merges.
         guard batch.hasKeyring else {
             try await eraser.withdraw(withdrawn, of: id, from: share.custodian)
+            try await withdraw(
+                unmerged: kept.progress.merged.records.filter {
+                    !batch.merged.records.contains($0)
+                },
+                of: id, from: share.custodian)
             try note(forbidden: batch, of: id, kept)
             return nil
         }

@@ -41,6 +41,7 @@ extension ShareSender {
         return try quoted.contains { found in
             guard let found, !found.row.deleted else { return true }
             guard let subject = found.data.subject else { return false }
+            // It would go on quoting a merged Patient's record after the merge is undone.
             return try subject != patient || !isOwn(found.row.record) || !reaches(given, found)
         }
     }

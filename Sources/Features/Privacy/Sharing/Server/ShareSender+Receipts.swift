@@ -14,6 +14,25 @@ extension ShareSender {
         guard let terms = Digest(share.terms),
             let (kept, grant) = try vault.keystore.terms(terms), !kept.handed
         else { return }
+        try await noteHandOver(given, share, of: [given.patient], to: member)
+        var noted = kept
+        noted.handed = true
+        try vault.keystore.keep(noted, under: grant)
+        if share.isByEmergency, let patient = given.patient { emergencies.note(opened: patient) }
+    }
+
+    /// Writes the audit events of a hand-over, for each of some Patients.
+    func noteHandOver(
+        _ given: Given, _ share: WireShareState, of patients: [Identifier?], to member: Identifier
+    ) async throws {
+        for patient in patients {
+            try await reads.access.log.keep(try events(given, share, of: patient, to: member))
+        }
+    }
+
+    private func events(
+        _ given: Given, _ share: WireShareState, of patient: Identifier?, to member: Identifier
+    ) throws -> [WireAccessReceipt] {
         var receipt = WireAccessReceipt()
         receipt.atMs = clock()
         receipt.member = member.bytes.field
@@ -26,7 +45,7 @@ extension ShareSender {
         let duty = given.terms.disclosureDuty
         receipt.rule = (duty == nil ? given.rule.kind : .duty).rawValue
         receipt.basis = (duty ?? given.id).bytes.field
-        if let patient = given.patient, let subject = try records.index.subject(of: patient) {
+        if let patient, let subject = try records.index.subject(of: patient) {
             receipt.subject = subject.bytes.field
         }
         // Where it names none, it is all of them.
@@ -35,10 +54,6 @@ extension ShareSender {
             if index > 0, index % AccessNote.recordsMax == 0 { receipts.append(receipt) }
             receipts[receipts.count - 1].records.append(record.bytes.field)
         }
-        try await reads.access.log.keep(receipts)
-        var noted = kept
-        noted.handed = true
-        try vault.keystore.keep(noted, under: grant)
-        if share.isByEmergency, let patient = given.patient { emergencies.note(opened: patient) }
+        return receipts
     }
 }

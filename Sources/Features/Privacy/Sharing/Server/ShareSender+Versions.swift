@@ -41,13 +41,14 @@ extension ShareSender {
     func versions(
         _ given: Given, after progress: WireShareProgress, through height: UInt64
     ) async throws -> Next {
-        guard let subject = try subject(of: given) else { return .nothing }
+        let subjects = try subjects(of: given)
+        guard let own = subjects.first else { return .nothing }
+        // A block that is indexed between two patients' queries would be sent in part.
+        let height = try subjects.count > 1 ? min(height, records.index.appliedHeight ?? 0) : height
         let place = VersionPlace(height: progress.height, locator: Identifier(progress.locator))
-        let barred = try barredIssues(namedBy: given, of: subject)
-        let found = try records.index.versions(
-            ofSubject: subject, records: given.records + barred.causes, after: place,
-            limit: ShareSender.versionsMax
-        ).filter { !$0.place.isPending }
+        let barred = try barredIssues(namedBy: given, of: own)
+        let filed = try versions(of: subjects, or: given.records + barred.causes, after: place)
+        let found = filed.map(\.version)
         guard let first = found.first else { return .nothing }
         guard first.place.height <= height else { return .later }
         var batch = WireShareBatch()
@@ -56,7 +57,7 @@ extension ShareSender {
         batch.withdrawn = barred.issues
         // The current block's intents that are not in the batch yet.
         var intents: (height: UInt64, left: [Digest: Data]) = (0, [:])
-        for one in found where one.place.height <= height {
+        for (one, subject) in filed where one.place.height <= height {
             var next: Part? = Part()
             do {
                 if try isOwn(one.row.record), !barred.causes.contains(one.row.record) {
@@ -97,6 +98,27 @@ extension ShareSender {
         return .batch(batch)
     }
 
+    /// The next versions of some patients' records, or of the named ones, in the ledger's order.
+    private func versions(
+        of subjects: [Identifier], or named: [Identifier], after place: VersionPlace
+    ) throws -> [(version: Found, subject: Identifier)] {
+        var all = [Identifier: (version: Found, subject: Identifier)]()
+        for subject in subjects {
+            for version in try records.index.versions(
+                ofSubject: subject, records: named, after: place, limit: Self.versionsMax)
+            // A record that moved between merged Patients is listed under both.
+            where try all[version.row.locator] == nil
+                || records.index.subject(of: version.row.record) == subject
+            {
+                all[version.row.locator] = (version, subject)
+            }
+        }
+        return all.sorted {
+            ($0.value.version.place.height, $0.key) < ($1.value.version.place.height, $1.key)
+        }
+        .prefix(Self.versionsMax).map(\.value).filter { !$0.version.place.isPending }
+    }
+
     /// The part of one version that goes into a batch.
     private struct Part {
         var version: WireSharedVersion?
@@ -119,6 +141,7 @@ extension ShareSender {
         func isMeant(_ stored: StoredVersion) throws -> Bool {
             try stored.sidecar.patient == subject && mayReach(given, one.row, stored)
                 && (billed.isEmpty || given.mayReach(one.row.record, as: billed))
+                && (!given.isMerged(subject) || namesItsPatient(stored))
         }
         // The grantee only claims to have the first segment, so check access for each one.
         var isHeldBack = try await quotesBeyond(given, one.row, of: subject)
@@ -245,8 +268,7 @@ extension ShareSender {
                 data.sensitivity, dataMs: data.type == "Patient" ? nil : data.dataMs)
         else { return false }
         guard given.records.isEmpty else { return given.records.contains(record) }
-        guard let subject = try subject(of: given) else { return false }
-        return try records.index.subject(of: record) == subject
+        return try records.index.subject(of: record).map(subjects(of: given).contains) == true
     }
 
     /// Whether the newest version of a record names a file.

@@ -40,7 +40,7 @@ package final class ShareSender: Sendable {
 
     /// The position and the moment at which a share was last found to have nothing new.
     private struct Quiet {
-        let patient: Identifier
+        let subjects: [Identifier]
         let height: UInt64
         let locator: Data
         /// The `PatientChanges` sequence number at that moment.
@@ -49,6 +49,7 @@ package final class ShareSender: Sendable {
         let untilMs: UInt64
         /// The objections that the grantee's node was applying.
         let forbidden: [WireShareTerms]
+        let merged: WireMergedPatients
     }
     private let quiet = Mutex<[Digest: Quiet]>([:])
     /// The suspended shares for which the caches hold.
@@ -143,9 +144,13 @@ package final class ShareSender: Sendable {
                 guard forbidden.isAll == one.withheld, forbidden.parts == one.forbidden else {
                     return try word(of: forbidden, given, about: one, to: peer.member)
                 }
+                guard !forbidden.isAll else { continue }
                 given.objections = forbidden.rules
-                guard !forbidden.isAll,
-                    var batch = try await next(given, one, through: progress.ledgerHeight)
+                given.merged = try merged(under: given, one)
+                if let note = try await mergeNote(given, share, about: one, to: peer.member) {
+                    return note
+                }
+                guard var batch = try await next(given, one, through: progress.ledgerHeight)
                 else { continue }
                 if !given.isHanded { try await noteHandOver(given, share, to: peer.member) }
                 batch.share = id.bytes.field
@@ -208,6 +213,11 @@ package final class ShareSender: Sendable {
             ? records.index.subject(of: patient) : records.subject(ofPatient: patient)
     }
 
+    /// A share's patient, and those merged with her.
+    func subjects(of given: Given) throws -> [Identifier] {
+        try subject(of: given).map { [$0] + given.merged.compactMap(\.data.subject) } ?? []
+    }
+
     /// Clears the caches, since a patient may have objected to a share that had nothing new.
     func lookAgain() {
         unopposed.withLock { $0.removeAll() }
@@ -232,14 +242,16 @@ package final class ShareSender: Sendable {
             && known.locator == progress.locator
             // The grantee may have lost the last update on objections in a power failure.
             && !progress.withheld && known.forbidden == progress.forbidden
-            && changes.newest(of: known.patient) <= known.sequence
+            && known.merged == progress.merged
+            && known.subjects.allSatisfy { changes.newest(of: $0) <= known.sequence }
     }
 
     /// Caches that a share has nothing new.
     func note(
         _ given: Given, _ progress: WireShareProgress, _ sequence: UInt64
     ) async throws {
-        guard let patient = try subject(of: given) else { return }
+        let subjects = try subjects(of: given)
+        guard !subjects.isEmpty else { return }
         let moment = rules.changes
         // An objection may have begun or ended since the request.
         let forbidden = try await forbidden(given)
@@ -248,11 +260,13 @@ package final class ShareSender: Sendable {
         let later = try await objections(given).flatMap { [$0.fromMs, $0.untilMs] }
             .filter { $0 > now }.min()
         let known = Quiet(
-            patient: patient, height: progress.height, locator: progress.locator,
-            sequence: sequence, untilMs: later ?? .max, forbidden: progress.forbidden)
+            subjects: subjects, height: progress.height, locator: progress.locator,
+            sequence: sequence, untilMs: later ?? .max, forbidden: progress.forbidden,
+            merged: progress.merged)
         quiet.withLock { $0[given.id] = known }
-        // A rule that changed meanwhile may be an objection.
-        if rules.changes != moment { quiet.withLock { $0[given.id] = nil } }
+        // A rule that changed meanwhile may be an objection, and a merge may have changed too.
+        let isMergedAlike = try merged(under: given, progress).map(\.row) == given.merged.map(\.row)
+        if rules.changes != moment || !isMergedAlike { quiet.withLock { $0[given.id] = nil } }
     }
 
     /// A batch without versions: it says which receipts are missing.
@@ -264,62 +278,6 @@ package final class ShareSender: Sendable {
 
     private func lacking(from member: Identifier) -> [Data] {
         receipts.lacking(from: member).map { $0.bytes.field }
-    }
-
-    /// A share with its terms and its key.
-    struct Given {
-        let id: Digest
-        let grantee: Identifier?
-        let termsBytes: [UInt8]
-        let terms: WireShareTerms
-        /// The id of the patient's record.
-        let patient: Identifier?
-        let ring: Ring
-        /// Whether the hand-over has an audit event.
-        let isHanded: Bool
-        /// The most that anybody at the grantee may be allowed to read.
-        var rule: AccessRule
-        /// The patient's objections to parts of the share.
-        var objections: [AccessRule] = []
-
-        /// `nil` if this node lacks the share's terms or key.
-        ///
-        /// - Parameter basis: the consent or other basis behind the share; `nil` for a plain share.
-        init?(
-            _ id: Digest, _ share: WireShareState, _ basis: WireOpenBasis?, _ keystore: Keystore
-        ) throws {
-            guard let (kept, _) = try keystore.terms(of: share),
-                let handle = Identifier(kept.handle),
-                let ring = try keystore.ring(handle)
-            else { return nil }
-            self.id = id
-            grantee = Identifier(share.grantee)
-            self.ring = ring
-            isHanded = kept.handed
-            termsBytes = [UInt8](kept.terms)
-            terms = try Wire.decode(
-                WireShareTerms.self, from: termsBytes, what: "terms",
-                limitBytes: WireLimit.intentBytes)
-            patient = Identifier(kept.patient) ?? Identifier(terms.patient)
-            guard let basis else {
-                var provision = AccessRule.Provision(.anyone)
-                provision.purposes = share.purposes
-                rule =
-                    if share.isByEmergency, let person = Identifier(share.opener) {
-                        AccessRule(emergency: id, by: person, untilMs: share.untilMs)
-                    } else {
-                        AccessRule(.share, source: id, provision)
-                    }
-                return
-            }
-            guard let rule = AccessRule(id, basis, terms) else { return nil }
-            self.rule = rule
-        }
-
-        /// The only records to send; if empty, all of the patient's that the rule covers.
-        var records: [Identifier] {
-            terms.contexts.isEmpty ? terms.records.compactMap { Identifier($0) } : []
-        }
     }
 
     /// A share's key, encrypted to a node once per epoch.
