@@ -1,4 +1,4 @@
-import AccessPolicy
+package import AccessPolicy
 import ClinicalModel
 package import FHIR
 import CivilTime
@@ -65,7 +65,7 @@ extension RouteContext {
                 }
                 defer { for section in sections { section(&html) } }
                 guard !found.isEmpty else { return }
-                FindPage.list(&html, found, nowMs: clock())
+                FindPage.list(&html, found, node.access)
             }, status: problem == nil ? .ok : .serviceUnavailable)
     }
 }
@@ -119,13 +119,16 @@ package enum FindPage {
 
     /// Patients, each linked to `path` followed by their id.
     package static func list(
-        _ html: inout HTML, _ found: [StoredVersion], nowMs: UInt64, path: String = "/patients/"
+        _ html: inout HTML, _ found: [StoredVersion], _ access: AccessControl,
+        path: String = "/patients/"
     ) {
         html.element("ol", [("class", "people"), ("id", "results")]) { html in
             for stored in found {
-                let patient = FailureLog.attempt("listing a patient") { try stored.parsed() }
+                let patient = FailureLog.attempt("listing a patient") {
+                    try access.withDeath(stored.parsed())
+                }
                 guard let patient else { continue }
-                row(&html, path + stored.row.fhirID, patient, nowMs: nowMs)
+                row(&html, path + stored.row.fhirID, patient, nowMs: access.clock())
             }
         }
     }

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import ClinicalModel
 import FHIR
 import FeatureKit
 import HTTPKit
@@ -55,7 +56,8 @@ extension RouteHandler {
             // The handler's audit event stays at this member, where a copy's patient cannot see it.
             let note = try node.access.note(.listing, about: row)
             if note.custodian != nil { try await node.access.log.keep(reader.request, [note]) }
-            return try await records.open(row, for: .decided, isDecided: true).parsed()
+            return try await node.access.withDeath(
+                records.open(row, for: .decided, isDecided: true).parsed())
         }
         let name = patient?["name"]?.humanName ?? localized("Patient \(id)")
         let detail = patient.map { Person.line($0, today: FHIRTime.date(Int64(clamping: clock()))) }

@@ -85,6 +85,14 @@ package struct PatientHistory: Sendable {
     }
 }
 
+extension Death {
+    /// A Patient with this death, which another of her Patients records.
+    package func recorded(in patient: JSONView) throws -> JSONView {
+        try patient.setting(["deceasedDateTime": time, "deceasedBoolean": time == nil ? true : nil])
+            .parsed()
+    }
+}
+
 /// Nobody may book, treat or write to the dead, so these do not depend on who asks. They open no
 /// record.
 extension AccessControl {
@@ -97,6 +105,15 @@ extension AccessControl {
     package func isDeceased(subject: Identifier) throws -> Bool {
         try records.index.records(ofSubject: subject, type: "Patient")
             .contains { try isDeceased($0.record) }
+    }
+
+    /// A Patient as pages show it: deceased also if only one that is linked to it says so.
+    package func withDeath(_ patient: JSONView) throws -> JSONView {
+        guard Death(of: patient) == nil, let id = patient["id"]?.string,
+            let row = try records.index.current(type: "Patient", fhirID: id),
+            try isDeceased(row.record)
+        else { return patient }
+        return try Death.undated.recorded(in: patient)
     }
 
     /// Whether this very Patient records a death. Only then may something end for good, since a

@@ -47,7 +47,7 @@ extension SignInHandler {
                     html.element("button", [("class", "plain")], localized("Find"))
                 }
                 FindPage.count(&html, words, matches)
-                FindPage.list(&html, found, nowMs: clock(), path: "/oauth/request?\(link)&launch=")
+                FindPage.list(&html, found, node.access, path: "/oauth/request?\(link)&launch=")
             })
     }
 }

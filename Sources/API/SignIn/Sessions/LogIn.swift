@@ -158,7 +158,7 @@ extension Handlers {
         return Response.page(
             page.html { html in
                 html.element("h1", localized("Whose records?"))
-                FindPage.list(&html, found, nowMs: clock())
+                FindPage.list(&html, found, node.access)
             })
     }
 }

@@ -160,7 +160,7 @@ struct Filling {
         ])
         let extraction = try Extraction(
             response.parsed(), reference: Extraction.url(0), questionnaire.json)
-        let plausibility = Plausibility(try handler.reader.access, patient: try patient.parsed())
+        let plausibility = try Plausibility(handler.reader.access, patient: patient.parsed())
         let observations = try extraction.observations.map { try $0.members.parsed() }
         // The time is compared with birth and death even if nothing is extracted.
         let dated = try JSONObject(["effectiveDateTime": time]).parsed()

@@ -124,7 +124,7 @@ struct QuestionnaireHandler: RouteHandler {
         let id = json.reference("subject")?.id(ofType: "Patient") ?? ""
         let isKnown = try reader.referenced(type: "Patient", id: id) != nil
         let patient = isKnown ? try await reader.read(type: "Patient", id: id).parsed() : nil
-        let plausibility = Plausibility(try reader.access, patient: patient)
+        let plausibility = try Plausibility(reader.access, patient: patient)
         let values = try await search(
             "Observation", [("derived-from", name), ("patient", isKnown ? id : "-")]
         )

@@ -32,6 +32,7 @@ extension CohortResult {
             lines += ["", "mean of \(measure.code)\(unit): \(mean.words)", ""]
             lines += TextTable.lines([["from", "to", "patients", "interval"]] + rows)
         }
+        if members.count > 1 { lines += ["", Self.overlapMeaning] }
         if hasNoiseMarks { lines += ["", Self.noiseMeaning] }
         return lines + [
             "", "members: \(members.isEmpty ? "none" : members.joined(separator: ", "))",

@@ -88,6 +88,10 @@ extension CohortResult {
         "A count within the noise cannot be told from zero, even if it is the largest. The more "
         + "counts a table has, the larger one can be by chance."
 
+    static let overlapMeaning =
+        "Somebody who takes part at several of these members is counted at each, so there may be "
+        + "fewer people."
+
     /// Whether any of its counts is within the noise.
     var hasNoiseMarks: Bool {
         ([withinNoise] + groups.map(\.withinNoise) + (histogram ?? []).map(\.withinNoise))

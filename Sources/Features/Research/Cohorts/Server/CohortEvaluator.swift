@@ -71,9 +71,28 @@ struct CohortEvaluator {
     }
 
     private func patients(meeting criteria: [Criterion]) throws -> Set<Identifier> {
-        let sets = try criteria.map { try patients(with: $0.type, try $0.compiled().clauses) }
+        let sets = try criteria.flatMap { $0.isAboutDeath ? $0.parts : [$0] }.map { criterion in
+            let clauses = try criterion.compiled().clauses
+            return try criterion.isAboutDeath
+                ? patients(whoseDeath: clauses) : patients(with: criterion.type, clauses)
+        }
         guard let first = sets.first else { return participants.subjects }
         return sets.dropFirst().reduce(first) { $0.intersection($1) }
+    }
+
+    /// A merged duplicate answers for a death that the survivor does not record.
+    private func patients(whoseDeath clauses: [IndexClause]) throws -> Set<Identifier> {
+        func survivors(_ clauses: [IndexClause]) throws -> Set<Identifier> {
+            var found = Set<Identifier>()
+            let dead = [.deceased, .not(ReplacedMark.absent)] + clauses
+            try index.scan(IndexQuery(type: "Patient", clauses: dead), chains: .whole) { data in
+                if let survivor = participants.survivor(of: data) { found.insert(survivor) }
+            }
+            return found
+        }
+        let unrecorded = try survivors([]).subtracting(patients(with: "Patient", [.deceased]))
+        return try patients(with: "Patient", clauses).subtracting(unrecorded)
+            .union(survivors(clauses).intersection(unrecorded))
     }
 
     private mutating func patients(in cohort: Cohort) throws -> Set<Identifier> {
@@ -161,5 +180,17 @@ struct CohortEvaluator {
         }
         values[[measure, cohort]] = found
         return found
+    }
+}
+
+extension Criterion {
+    fileprivate var isAboutDeath: Bool {
+        type == "Patient" && parameters.contains { $0.name.starts(with: /deceased|death-date/) }
+    }
+}
+
+extension IndexClause {
+    fileprivate static var deceased: IndexClause {
+        .token(parameter: "deceased", anyOf: [.anySystem(code: "true")])
     }
 }

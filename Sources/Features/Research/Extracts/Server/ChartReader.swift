@@ -47,7 +47,16 @@ struct ChartReader {
         guard let stored = try await records.open([row], for: .delivery).first,
             stored.sidecar.form == .fhirJSON
         else { return nil }
-        return try stored.parsed()
+        let json = try stored.parsed()
+        guard row.type == "Patient", Death(of: json) == nil else { return json }
+        return try await death(ofDuplicatesOf: row)?.recorded(in: json) ?? json
+    }
+
+    private func death(ofDuplicatesOf patient: VersionRow) async throws -> Death? {
+        let duplicates = try records.index.merged(with: patient)
+            .filter { participants.survivor(of: $0.data) != nil }
+        return try await records.open(duplicates.map(\.row), for: .delivery)
+            .compactMap { Death(of: try $0.parsed()) }.first
     }
 
     private func medication(of json: JSONView) async throws -> JSONView? {

@@ -27,6 +27,14 @@ package struct Participants: Sendable {
         return data.type == "Patient" ? nil : selection.survivors[filed]
     }
 
+    /// The participant into whom a duplicate Patient was merged; `nil` for any other record.
+    package func survivor(of data: AccessedData) -> Identifier? {
+        guard data.type == "Patient", data.share == nil, !withheld.contains(data.record),
+            data.sensitivity.isPermitted(by: study.classes)
+        else { return nil }
+        return data.subject.flatMap { selection.survivors[$0] }
+    }
+
     /// The patients, and how the log of uses names them.
     struct Selection: Sendable {
         let subjects: Set<Identifier>

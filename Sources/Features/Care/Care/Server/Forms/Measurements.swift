@@ -145,7 +145,7 @@ extension EntryForm {
         title: translatable("Record vital signs"),
         roles: CareRoles.clinicians,
         fields: { chart in
-            let plausibility = Plausibility(
+            let plausibility = try Plausibility(
                 chart.handler.reader.access, patient: chart.patient.json)
             func field(_ sign: VitalSign) -> Field {
                 Field(
@@ -225,7 +225,7 @@ extension Chart {
                 ("date", "le\(time)"), ("_sort", "-date"),
             ], atMost: 5)
         guard let last = earlier.first,
-            let warning = Plausibility(handler.reader.access, patient: patient.json)
+            let warning = try Plausibility(handler.reader.access, patient: patient.json)
                 .weightChange(toKg: kg, at: time, from: last.json)
         else { return }
         confirm([warning])

@@ -18,7 +18,7 @@ struct BookingPage: CareHandler {
                 EntryForm.appointment.path($0.id) + "?slot=" + SearchLinks.encoded(slot)
             }
             let other = (patient.isCopy ? "/care/register?from=" : "/patients/") + patient.id
-            rows.append((form ?? other, patient.json))
+            rows.append((form ?? other, try reader.access.withDeath(patient.json)))
         }
         return await page(title: localized("Book an appointment")) { html in
             html.element("form", [("class", "stack part"), ("action", "/care/book")]) { html in

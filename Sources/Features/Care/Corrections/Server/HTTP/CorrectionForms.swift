@@ -83,7 +83,7 @@ extension CorrectionHandler {
             $0.row.record != current.record && $0.sidecar.origin == nil
         }
         .map { stored in
-            let patient = try stored.parsed()
+            let patient = try reader.access.withDeath(stored.parsed())
             let parts = [
                 patient["name"]?.humanName, Person.line(patient, today: today),
                 FindPage.shownIdentifiers(patient).first?["value"]?.filled,

@@ -18,8 +18,8 @@ package struct Plausibility {
     private static let growthDaysMin = 30.0
     private static let adultDays = 18 * 365.25
 
-    package init(_ access: AccessControl, patient: JSONView?) {
-        self.init(access.testCatalogue, patient: patient)
+    package init(_ access: AccessControl, patient: JSONView?) throws {
+        self.init(access.testCatalogue, patient: try patient.map(access.withDeath))
     }
 
     init(_ catalogue: Catalogue, patient: JSONView?) {

@@ -42,7 +42,8 @@ final class OrderHandler: RouteHandler {
         guard let id else { return nil }
         if let known = patients.withLock({ $0[id] }) { return known }
         let found = try reader.referenced(type: "Patient", id: id)
-        let patient = try await reader.opened(all: found.map { [$0] } ?? []).first?.parsed()
+        let patient = try await reader.opened(all: found.map { [$0] } ?? []).first
+            .map { try reader.access.withDeath($0.parsed()) }
         patients.withLock { $0[id] = .some(patient) }
         return patient
     }

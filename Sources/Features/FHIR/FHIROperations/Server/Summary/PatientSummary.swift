@@ -47,9 +47,7 @@ extension OperationHandler {
         if only == nil, Death(of: patient.resource) == nil,
             let death = try await PatientHistory(of: stored.row.record, reader).death()
         {
-            patient.resource = try patient.resource.setting([
-                "deceasedDateTime": death.time, "deceasedBoolean": death.time == nil ? true : nil,
-            ]).parsed()
+            patient.resource = try death.recorded(in: patient.resource)
         }
 
         var set = RecordSet()

@@ -45,6 +45,7 @@ extension HTML {
                 "p",
                 "95% interval: \(interval.words). Counted at "
                     + "\(result.members.joined(separator: ", ")).")
+            if result.members.count > 1 { html.element("p", CohortResult.overlapMeaning) }
             if result.hasNoiseMarks { html.element("p", CohortResult.noiseMeaning) }
             let spent = result.privacy.epsilonSpent
             let left = result.privacy.epsilonLeft
