@@ -2,6 +2,7 @@ import ClinicalModel
 
 @testable import Cohorts
 import Contracts
+@testable import Extracts
 import FHIR
 import FeatureKit
 import Foundation
@@ -28,13 +29,34 @@ import Testing
 
     /// Every GET route without parameters or with only a patient or a visit, so that a new one
     /// takes part by itself.
-    private static let patterns =
+    static let patterns =
         Sweep.routes.filter { $0.permission != .open }.map(\.pattern).filter { pattern in
             let rest = pattern.replacing(/(Patient|patients|visits)\/\{id\}/, with: "")
             return !rest.contains("{") && !pattern.contains(storedAsIs)
                 && !pickers.contains(pattern)
                 && !pattern.contains(/\/(events|stream)$/)
         } + ["/fhir/Observation/$lastn?patient={id}&category=laboratory"]
+
+    /// The features with patient data of which no page shows a twin's facts. A new feature fails
+    /// the test until a page of it does, or it is listed here with its reason.
+    private static let withoutPages = [
+        // Their answers are compared apart from the pages.
+        "CohortsFeature", "ExtractsFeature", "FormularyFeature",
+        // They select patients and values as cohorts do.
+        "ModelsFeature", "TrialsFeature",
+        // They give records as they were stored.
+        "BulkExportFeature", "CorrectionsFeature", "DocumentExchangeFeature", "FHIREndpoints",
+        "LedgerEndpoints", "PortalFeature", "ReceiversFeature", "ReleasesFeature",
+        "SharingFeature", "ViewsFeature",
+        // They take records in.
+        "ClinicalDocumentsFeature", "HL7v2Feature", "ImagingFeature", "IntakeQueueFeature",
+        "SignalsFeature", "SpreadsheetsFeature",
+        // They show people, rules and events, and no history.
+        "AuditReportsFeature", "BreakGlassFeature", "ConsentFeature", "InboxFeature",
+        "PatientIdentityFeature", "SurveysFeature",
+        // The twins have no travel passes, claims, test orders or case reports.
+        "AbroadFeature", "InsuranceFeature", "OrdersFeature", "PublicHealthFeature",
+    ]
 
     @Test func everyAnswerMeansTheSame() async throws {
         for await seeded in Soak.cases(usual: 1, long: 6, pinned: 459_250_545, seconds: 600) {
@@ -48,9 +70,14 @@ import Testing
                 let order = pair.shuffled(using: &random)
                 try await stage.decide("unlink", order[0], order[1])
                 try await comparePages(stage, "\(seeded)")
+                try await compareSafetyChecks(stage)
                 try await expectWholeCharts(stage)
-                try await compareCounts(stage)
+                let researcher = try await openStudy(stage)
+                try await compareCounts(stage, researcher)
                 try await expectRulesToFollow(stage)
+                try await expectSharesToFollow(stage)
+                try await expectCountsToKnowOfDeath(stage, researcher)
+                try await compareExtract(stage, researcher)
                 try await expectDeathToFollow(stage)
                 try await expectNothingToOutlastAMerge(stage)
             }
@@ -71,14 +98,14 @@ import Testing
         #expect(Units.convert(value, from: unit, to: "s", of: code) == nil)
     }
 
-    private func path(_ pattern: String, _ twin: Twin) -> String {
+    func path(_ pattern: String, _ twin: Twin) -> String {
         pattern.replacing("visits/{id}", with: "visits/\(twin.visit)")
             .replacing("{id}", with: twin.id)
     }
 
     private func comparePages(_ stage: TwinStage, _ seed: String) async throws {
         let readers = ["doctor": stage.doctor, "pharmacist": stage.pharmacist, "patient": nil]
-        var showing = 0
+        var showing = Set<String>()
         for (name, person) in readers {
             for pattern in Self.patterns {
                 var answers = [String: String]()
@@ -92,7 +119,7 @@ import Testing
                 }
                 let expected = try await facts(stage[.none])
                 guard !expected.isEmpty else { continue }
-                showing += 1
+                showing.insert(String(pattern.prefix { $0 != "?" }))
                 // A patient sees another member's records only once she has connected it.
                 for twin in stage.twins where person != nil || twin.change != .shared {
                     var found = try await facts(twin)
@@ -105,7 +132,23 @@ import Testing
                 }
             }
         }
-        #expect(showing >= 12)
+        let silent = Participant.all.filter { participant in
+            participant.give != nil && participant.filledRoutes.isDisjoint(with: showing)
+        }
+        #expect(silent.map { "\($0.feature)" }.sorted() == Self.withoutPages.sorted())
+    }
+
+    private func compareSafetyChecks(_ stage: TwinStage) async throws {
+        let allergy = 2
+        var quoted = [Set<Int>]()
+        for twin in stage.twins {
+            let check = try await stage.doctor.post(
+                "/api/v1/prescriptions/check",
+                json: #"{"patient":"\#(twin.id)","medicine":"\#(twin.marker(allergy))"}"#)
+            #expect(check.shows("severe", "allergy"), "\(twin.change): \(check.text)")
+            quoted.append(twin.facts(in: check.text))
+        }
+        #expect(Set(quoted).count == 1, "\(quoted)")
     }
 
     /// The comparison would not notice what is missing for all twins.
@@ -136,13 +179,7 @@ import Testing
         #expect(check.shows("Not to be given"), "\(check.text)")
     }
 
-    private func compareCounts(_ stage: TwinStage) async throws {
-        let researcher = try await openStudy(stage)
-        func count(_ request: String) async throws -> JSONView {
-            let reply = try await researcher.post("/api/v1/cohorts/count", json: request)
-            try #require(reply.status == 200, "\(reply.text)")
-            return try reply.json
-        }
+    private func compareCounts(_ stage: TwinStage, _ researcher: TestPerson) async throws {
         // A study uses no copies, so the twin whose records are in part the clinic's is left out.
         let twins = stage.twins.count - 1
         let expected = [
@@ -151,10 +188,9 @@ import Testing
             "MedicationRequest?code=11289": 0,
         ]
         for (criterion, number) in expected {
-            let total = try await count(#"{"criteria":["\#(criterion)"]}"#)["total"]?.integer
-            #expect(total == number, "\(criterion)")
+            #expect(try await researcher.count(meeting: criterion) == number, "\(criterion)")
         }
-        let mean = try await count(#"{"measure":"2160-0","min":0,"max":20}"#)["mean"]
+        let mean = try await researcher.count(#"{"measure":"2160-0","min":0,"max":20}"#)["mean"]
         #expect(mean?["patients"]?.integer == twins)
         #expect(abs((mean?["value"]?.double ?? 0) - 1) < 0.001, "\(mean?["value"]?.double ?? 0)")
     }
@@ -170,7 +206,7 @@ import Testing
         terms.purpose = "To compare"
         terms.types = ["Condition", "MedicationRequest", "Observation", "Patient"]
         terms.untilMs = stage.network.nowMs + 86_400_000
-        terms.budget = 5_000
+        terms.budget = 10_000
         terms.members = [stage.hospital.id.bytes.field]
         let proposal = try await researcher.stamp(
             "studies", StudyContractCommand.propose(terms).bytes)
@@ -183,138 +219,54 @@ import Testing
         return researcher
     }
 
-    /// An objection on the duplicate holds for the survivor's share, and shows on her page.
-    private func expectRulesToFollow(_ stage: TwinStage) async throws {
-        let twin = stage[.merged]
-        let reader = stage.clinic.administrator
-        let record = try await stage.hospital.record(ofPatient: twin.id)
-        try await stage.hospital.share(patient: twin.id, with: stage.clinic)
-        func waitUntilShared(_ isShared: Bool) async {
-            await #expect(throws: Never.self) {
-                try await stage.network.eventually("shared: \(isShared)") {
-                    try await (reader.get("/fhir/Patient/\(record)").status == 200) == isShared
-                }
-            }
-        }
-        await waitUntilShared(true)
-        let id = try await twin.account.sign(
-            #""type":"deny","purpose":[{"code":"TREAT"}]"#, about: twin.duplicate)
-        await waitUntilShared(false)
-        let listed = try await twin.account.get("/api/v1/consents?subject=\(twin.id)")
-        #expect(listed.shows("\(id)"))
-        try await twin.account.end(id)
-        await waitUntilShared(true)
-    }
-
-    /// What she signs while she is wrongly merged into somebody else stays hers.
-    private func expectNothingToOutlastAMerge(_ stage: TwinStage) async throws {
-        let twin = stage[.restated]
-        let researcher = try await stage.hospital.enrol(.researcher)
-
-        let stranger = try await stage.hospital.enrol(.patient)
-        try await stage.hospital.put("Patient", "stranger", stranger.identifier)
-        let theirs = try await stranger.sign(
-            #""type":"deny","purpose":[{"code":"HPAYMT"}]"#, about: "stranger")
-        try await stage.decide("merge", twin.id, "stranger")
-        await #expect(throws: (any Error).self) { try await twin.account.end(theirs) }
-        func rule(_ type: String, _ role: String) -> String {
-            #""type":"\#(type)","actor":[{"reference":"#
-                + #"{"identifier":{"system":"urn:cairn:role","value":"\#(role)"}}}]"#
-        }
-        try await twin.account.sign(rule("deny", "nurse"), about: "stranger")
-        try await twin.account.sign(
-            rule("permit", "researcher") + #","purpose":[{"code":"HRESCH"}]"#, about: "stranger")
-        func readers(of id: String) async throws -> [Bool] {
-            var reads = [Bool]()
-            for person in [twin.account, stage.nurse, researcher] {
-                reads.append(try await person.get("/fhir/Patient/\(id)").status == 200)
-            }
-            return reads
-        }
-        for id in [twin.id, "stranger"] {
-            #expect(try await readers(of: id) == [true, false, true], "\(id)")
-        }
-        let refused = try await stage.clerk.post(
-            "/api/v1/patient-links",
-            json: #"{"action":"merge","patient":"\#(stage[.buried].id)","other":"stranger"}"#)
-        #expect(refused.status == 403)
-        try await stage.decide("unlink", twin.id, "stranger")
-        #expect(try await readers(of: twin.id) == [true, false, false])
-        #expect(try await readers(of: "stranger") == [false, true, false])
-        try await stranger.end(theirs)
-        try await stage.network.restart(stage.hospital)
-        #expect(try await readers(of: "stranger") == [false, true, false])
-    }
-
-    /// A death that another of her Patients records counts everywhere, and ends nothing for good.
-    private func expectDeathToFollow(_ stage: TwinStage) async throws {
-        let twin = stage[.none]
-        // The check takes the markers for one substance, to which she is allergic.
-        let order = "paracetamol"
-        let written = try await stage.doctor.put(
-            "/fhir/MedicationRequest/\(order)",
-            json: #"{"resourceType":"MedicationRequest","id":"\#(order)","status":"active","#
-                + #""intent":"order","subject":{"reference":"Patient/\#(twin.id)"},"#
-                + #""medicationCodeableConcept":{"text":"Paracetamol 500 mg"},"#
-                + #""dispenseRequest":{"quantity":{"value":30}}}"#)
-        try #require(written.status == 201, "\(written.text)")
-        func state(_ route: String = "status") async throws -> String? {
-            try await stage.doctor.post(
-                "/api/v1/prescriptions/\(route)", json: #"{"prescription":"\#(order)"}"#
-            ).json.at("state")
-        }
-        func deadPages() async throws -> [String] {
-            var pages = [String]()
-            for pattern in Self.patterns where pattern.contains("{id}") {
-                let text = try await stage.doctor.get(path(pattern, twin)).text
-                if text.contains(/(?i)deceased|has died/) { pages.append(pattern) }
-            }
-            return pages
-        }
-        let living = try await deadPages()
-        #expect(try await state("token") == "active")
-        let dead = #","deceasedDateTime":"2025-01-01""#
-        try await stage.hospital.put("Patient", "namesake", stage.demographics(twin) + dead)
-        try await stage.decide("merge", "namesake", twin.id)
-        let linked = try await deadPages()
-        #expect(try await state() == "on-hold")
-        try await stage.decide("unlink", "namesake", twin.id)
-        #expect(try await deadPages() == living)
-        #expect(try await state() == "active")
+    private func expectCountsToKnowOfDeath(_ stage: TwinStage, _ researcher: TestPerson)
+        async throws
+    {
+        let twin = stage[.voided]
         try await stage.hospital.put(
-            "Patient", twin.id, stage.demographics(twin, hasAccount: true) + dead)
-        let own = try await deadPages()
-        #expect(own.count > living.count + 1)
-        #expect(Set(own).subtracting(linked) == [])
+            "Patient", "late", stage.demographics(twin) + #","deceasedDateTime":"2025-01-01""#)
+        try await stage.decide("merge", "late", twin.id)
+        let expected = [
+            "Patient?deceased=true": 1, "Patient?death-date=2025&gender=female": 1,
+            "Condition?code=E11*&patient.deceased=false": stage.twins.count - 2,
+        ]
+        for (criterion, number) in expected {
+            #expect(try await researcher.count(meeting: criterion) == number, "\(criterion)")
+        }
     }
-}
 
-extension TestMember {
-    fileprivate func record(ofPatient id: String) async throws -> Identifier {
-        try #require(try node.records.index.current(type: "Patient", fhirID: id)).record
+    /// Each twin has the same rows, and the one whose duplicate records a death is dead.
+    private func compareExtract(_ stage: TwinStage, _ researcher: TestPerson) async throws {
+        let permit = try await stage.hospital.administrator.post(
+            "/api/v1/extract-permits", json: #"{"study":"Twins","allowed":true}"#)
+        try #require(permit.status < 300, "\(permit.text)")
+        let study = try #require(try await researcher.get("/api/v1/studies").json.at("studies.id"))
+        let files = ZipArchive.files(
+            in: try await researcher.get("/studies/\(study)/extract.zip").bytes)
+        func rows(_ table: String) throws -> [Substring] {
+            let file = try #require(files.first { $0.name.hasSuffix(table + ".csv") })
+            return Array(
+                String(decoding: file.bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
+                    .dropFirst())
+        }
+        let twins = stage.twins.count - 1
+        let history = stage[.none].history
+        #expect(try rows("condition").count == twins * history.count { $0.type == "Condition" })
+        #expect(try rows("medication_request").count == twins * 2)
+        #expect(try rows("observation").count { $0.contains("2160-0") } == twins)
+        #expect(try rows("patient").count == twins)
+        #expect(try rows("patient").count { $0.contains(",true,") } == 1)
     }
 }
 
 extension TestPerson {
-    fileprivate func end(_ rule: Digest) async throws {
-        var command = WireBasisCommand()
-        command.end.basis = rule.bytes.field
-        command.end.reason = "withdrawn"
-        try await stamp("basis", Wire.encode(command))
+    fileprivate func count(_ request: String) async throws -> JSONView {
+        let reply = try await post("/api/v1/cohorts/count", json: request)
+        try #require(reply.status == 200, "\(reply.text)")
+        return try reply.json
     }
 
-    /// Signs a consent or an objection with these elements of its provision.
-    @discardableResult
-    fileprivate func sign(_ provision: String, about patient: String) async throws -> Digest {
-        let prepared = try await post(
-            "/api/v1/consents",
-            json: #"{"resourceType":"Consent","patient":{"reference":"Patient/\#(patient)"},"#
-                + #""provision":{\#(provision)}}"#)
-        let bytes = try #require(
-            try prepared.json.at("command").flatMap(Hex.decode), "\(prepared.text)")
-        var command = WireBasisCommand()
-        command.open = try Wire.decode(
-            WireOpenBasis.self, from: bytes, what: "command", limitBytes: WireLimit.intentBytes)
-        return try await stamp("basis", Wire.encode(command))
+    fileprivate func count(meeting criterion: String) async throws -> Int? {
+        try await count(#"{"criteria":["\#(criterion)"]}"#)["total"]?.integer
     }
 }

@@ -10,7 +10,7 @@ struct Twin {
         case none
         /// Under two Patients, which are then merged. Her account may be on either.
         case merged
-        /// In part at another member, which shares it.
+        /// In part at another member, which has her twice, merges the two and shares the survivor.
         case shared
         /// With void, refuted and negated records beside it.
         case voided
@@ -34,6 +34,8 @@ struct Twin {
 
     var id: String { "twin\(change.rawValue)" }
     var duplicate: String { id + "-again" }
+    /// The other member's duplicate of `duplicate`.
+    var third: String { id + "-once-more" }
     var visit: String { id + "-visit" }
 
     private static let markersMax = 100
@@ -121,6 +123,9 @@ struct Twin {
             + [Self.order("active"), Self.order("unknown")]
             + (1...6).map { _ in Self.medicine("active") }
     }
+
+    /// The places of the allergy and a problem, which the other member files under `third`.
+    static let onThird: Set = [2, 4]
 
     /// What must never read as true.
     static let untrue = [

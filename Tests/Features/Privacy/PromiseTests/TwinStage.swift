@@ -30,16 +30,27 @@ struct TwinStage {
         }
         try await decide("merge", self[.merged].duplicate, self[.merged].id)
         let shared = self[.shared]
+        let isMergedFirst = Bool.random(using: &random)
+        if isMergedFirst { try await decide("merge", shared.third, shared.duplicate, at: clinic) }
         try await clinic.share(patient: shared.duplicate, with: hospital)
-        try await network.eventually("the clinic's records have arrived") {
+        if !isMergedFirst { try await decide("merge", shared.third, shared.duplicate, at: clinic) }
+        try await waitForSharedFacts(without: [])
+    }
+
+    /// Waits until the hospital has the shared twin's facts, apart from some.
+    func waitForSharedFacts(without absent: Set<Int>) async throws {
+        let shared = self[.shared]
+        try await network.eventually("the clinic's records have arrived, without \(absent)") {
             let all = try await doctor.page("/fhir/Patient/\(shared.id)/$everything?_count=200")
-            return shared.facts(in: all).count == shared.history.count
+            return shared.facts(in: all) == Set(shared.history.indices).subtracting(absent)
         }
     }
 
-    /// Merges or unlinks two Patients.
-    func decide(_ action: String, _ patient: String, _ other: String) async throws {
-        let reply = try await hospital.administrator.post(
+    /// Merges or unlinks two Patients, by default the hospital's.
+    func decide(_ action: String, _ patient: String, _ other: String, at member: TestMember? = nil)
+        async throws
+    {
+        let reply = try await (member ?? hospital).administrator.post(
             "/api/v1/patient-links",
             json: #"{"action":"\#(action)","patient":"\#(patient)","other":"\#(other)"}"#)
         try #require(reply.status == 200, "\(reply.text)")
@@ -61,6 +72,9 @@ struct TwinStage {
         guard [.merged, .shared].contains(twin.change) else { return }
         try await (twin.change == .shared ? clinic : hospital)
             .put("Patient", twin.duplicate, demographics(twin, hasAccount: isOnDuplicate))
+        if twin.change == .shared {
+            try await clinic.put("Patient", twin.third, demographics(twin))
+        }
     }
 
     private func store(_ twin: Twin, _ random: inout SeededGenerator) async throws {
@@ -75,13 +89,16 @@ struct TwinStage {
         for (place, fact) in facts.enumerated() {
             let isSplit = twin.change == .merged || twin.change == .shared && fact.isPortable
             // The result and the coded problem always move, since counts look at them.
-            let moves = isSplit && ([0, 3].contains(place) || Bool.random(using: &random))
+            let isOnThird = twin.change == .shared && Twin.onThird.contains(place)
+            let moves =
+                isOnThird || isSplit && ([0, 3].contains(place) || Bool.random(using: &random))
             var fact = fact
             // So that the visit's printout takes part.
             if !fact.isPortable || place >= twin.history.count, fact.type != "MedicationStatement" {
                 fact.elements += #","encounter":{"reference":"Encounter/\#(twin.visit)"}"#
             }
-            let entry = Self.entry(fact, twin.marker(place), moves ? twin.duplicate : twin.id)
+            let entry = Self.entry(
+                fact, twin.marker(place), isOnThird ? twin.third : moves ? twin.duplicate : twin.id)
             if moves, twin.change == .shared { there.append(entry) } else { here.append(entry) }
         }
         try await Self.post(here.shuffled(using: &random), as: doctor)
