@@ -13,6 +13,8 @@ struct ResultTable {
     private static let daysMax = 5
     /// Further tests are collapsed, unless their latest value is abnormal.
     private static let testsShownMax = 12
+    /// The fraction by which one value can differ from itself once it is rounded in two units.
+    private static let roundingMax = 0.005
 
     func write(to html: inout HTML) {
         guard !values.isEmpty else { return }
@@ -124,21 +126,24 @@ struct ResultTable {
     private func trend(of test: [Measurement], in unit: String, _ html: inout HTML) {
         let series = test.filter { !$0.isCancelled && $0.time != nil }
         guard series.count > 1, series[0].unit == unit, let last = series[0].bounds,
-            let before = series[1].bounds
+            series[1].bounds != nil
         else { return }
-        let isOrdered = series[1].time.flatMap(FHIRTime.range)?.highMs ?? .max < series[0].timeMs
+        guard let before = series[1].bounds(in: unit) else {
+            return html.element("small", localized("Units differ"))
+        }
         var word = localized("Not comparable")
-        if series[1].unit != unit {
-            word = localized("Units differ")
-        } else if isOrdered {
+        if series[1].time.flatMap(FHIRTime.range)?.highMs ?? .max < series[0].timeMs {
+            let slack = series[1].unit == unit ? 0 : Self.roundingMax
+            let isExact = [last, before].allSatisfy { $0.lowerBound == $0.upperBound }
             if last.lowerBound > before.upperBound { word = localized("↑ Higher") }
             if last.upperBound < before.lowerBound { word = localized("↓ Lower") }
-            if last == before, last.lowerBound == last.upperBound { word = localized("Unchanged") }
+            if isExact, abs(last.lowerBound - before.lowerBound) <= slack * abs(last.lowerBound) {
+                word = localized("Unchanged")
+            }
         }
         html.element("small", word)
-        let exact = series.prefix {
-            $0.unit == unit && $0.bounds.map { $0.lowerBound == $0.upperBound } == true
-        }
+        let exact = series.map { (timeMs: $0.timeMs, bounds: $0.bounds(in: unit)) }
+            .prefix { $0.bounds.map { $0.lowerBound == $0.upperBound } == true }
         let points = exact.map { (x: Double($0.timeMs), y: $0.bounds?.lowerBound ?? 0) }
         guard points.count > 2, let oldest = points.last, let low = points.map(\.y).min(),
             let high = points.map(\.y).max()

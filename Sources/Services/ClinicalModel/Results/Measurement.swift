@@ -6,7 +6,7 @@ package import RecordStore
 /// One value of an Observation, or a blood pressure's two, as the chart shows it.
 package struct Measurement {
     package let reference: String
-    /// The same for all values of one test: its LOINC code, or else its codes and name.
+    /// The same for all values of one test, in any unit: a LOINC code, or else its codes and name.
     package private(set) var test: String
     package private(set) var title: String
     /// With its comparator and all its digits.
@@ -42,6 +42,18 @@ package struct Measurement {
         let note = told.contains(status) ? localized(key: status) : spread
         return isPatientReported
             ? Local.joined([note, localized("patient-reported")].compactMap(\.self)) : note
+    }
+
+    /// Its `bounds` in another unit; `nil` if it has none, or they do not convert.
+    package func bounds(in other: String) -> ClosedRange<Double>? {
+        func convert(_ end: Double) -> Double? {
+            Units.convert(end.isFinite ? end : 1, from: unit, to: other, of: test)
+                .map { end.isFinite ? $0 : end }
+        }
+        guard let bounds, let low = convert(bounds.lowerBound),
+            let high = convert(bounds.upperBound), low <= high
+        else { return nil }
+        return low...high
     }
 
     /// The values of Observations, newest first, and of simultaneous ones the gravest.
@@ -130,7 +142,7 @@ package struct Measurement {
         self.value = value
         title = translatedTerm(reading.name(of: part["code"]) ?? reading.title)
         test =
-            part.codes("code", in: "http://loinc.org").first
+            part.codes("code", in: "http://loinc.org").first.map { Units.equivalents(of: $0)[0] }
             ?? part.codes("code").first(where: [Self.systolic, Self.diastolic].contains)
             ?? (part.codes("code") + [title.lowercased()]).joined(separator: "|")
         unit = QuantityView.plain((quantity ?? halves.first)?.unitText ?? "")

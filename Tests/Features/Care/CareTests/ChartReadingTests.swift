@@ -119,7 +119,9 @@ import Testing
             ("4", "4.0", "U", "preliminary", "Unchanged 4.0 preliminary 4"),
             ("4", "777", "U", "cancelled", "Cancelled 4"),
             ("4", "777", "U", "entered-in-error", "4"),
-            ("4", "90", "mU", "final", "Units differ 90 x7 U · no range 4"),
+            ("4", "90", "mU", "final", "↓ Lower 90 x7 U · no range 4"),
+            ("4", "4000", "mU", "final", "Unchanged 4000 x8 U · no range 4"),
+            ("4", "90", "g", "final", "Units differ 90 x9 U · no range 4"),
         ]
         var rows = ["Trend 2 March 2025 1 March 2025"]
         for (place, one) in cases.enumerated() {
