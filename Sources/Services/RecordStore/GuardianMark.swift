@@ -9,7 +9,7 @@ package struct Guardianship: Hashable, Sendable {
     /// The relationship, as the record has it.
     package let legal: String
     package let fromMs: Int64
-    package let untilMs: Int64
+    package fileprivate(set) var untilMs: Int64
     let scope: GuardianScope
 
     /// Codes of HL7's RoleCode by which somebody acts for another one: guardians, parents and those
@@ -17,6 +17,25 @@ package struct Guardianship: Hashable, Sendable {
     private static let legals: Set<String> = [
         "guard", "prn", "mth", "fth", "powatt", "dpowatt", "hpowatt",
     ]
+
+    /// The age at which a patient decides alone.
+    private static let adultYears = 18
+
+    /// Whether the guardian acts as a parent, which ends when the patient comes of age.
+    package static func isParent(_ relationship: String) -> Bool {
+        ["prn", "mth", "fth"].contains(relationship.lowercased())
+    }
+
+    /// The last moment before somebody comes of age, in ms since 1970. One born on 29 February
+    /// does so on 1 March.
+    package static func childhoodEndMs(bornMs: Int64) -> Int64? {
+        let born = FHIRTime.date(bornMs)
+        guard let year = Int(born.prefix(4)) else { return nil }
+        let birthday =
+            FHIRTime.range("\(year + adultYears)\(born.dropFirst(4))")
+            ?? FHIRTime.range("\(year + adultYears)-03-01")
+        return birthday.map { $0.lowMs - 1 }
+    }
 
     package init?(_ resource: JSONView) {
         let codes = resource.codes("relationship").map { $0.lowercased() }
@@ -89,7 +108,8 @@ package enum GuardianMark {
 
 extension RecordIndex {
     /// A person's guardianships that have not ended at a given time, by `Sidecar.patient`. Each
-    /// also holds for the Patients that were merged with its own.
+    /// also holds for the Patients that were merged with its own. A parent's, and one that was
+    /// recorded for a child, ends when the patient comes of age.
     ///
     /// - Parameter subject: restricts the result to this patient.
     package func guardianships(
@@ -103,16 +123,36 @@ extension RecordIndex {
                 types: [GuardianMark.type])
         }
         var found: [Identifier: [Guardianship]] = [:]
-        for (code, _) in rows {
+        for (code, record) in rows {
             let parts = code.split(separator: "/", maxSplits: 2)
             guard parts.count == 3, let patient = Identifier(hex: String(parts[1])),
-                let guardianship = Guardianship(text: parts[2]), guardianship.untilMs >= ms
+                var guardianship = Guardianship(text: parts[2])
             else { continue }
+            if let endMs = try childhoodEndMs(of: patient),
+                try Guardianship.isParent(guardianship.legal)
+                    || (current(record: record)?.lastUpdatedMs ?? .min) <= endMs
+            {
+                guardianship.untilMs = min(guardianship.untilMs, endMs)
+            }
+            guard guardianship.untilMs >= ms else { continue }
             for ward in try [patient] + merged(with: patient) where subject ?? ward == ward {
                 found[ward, default: []].append(guardianship)
             }
         }
         return found
+    }
+
+    /// `nil` if the patient's date of birth is not known. Of a partial date, the first day counts.
+    private func childhoodEndMs(of subject: Identifier) throws -> Int64? {
+        for patient in try records(ofSubject: subject, type: "Patient") {
+            for entry in try ask({ try $0.entries(patient.record) })
+            where entry.parameter == "birthdate" {
+                if case .date(let bornMs, _, _) = entry.value {
+                    return Guardianship.childhoodEndMs(bornMs: bornMs)
+                }
+            }
+        }
+        return nil
     }
 
     /// Whether a RelatedPerson record names a person as guardian, for any period.

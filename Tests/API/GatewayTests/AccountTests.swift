@@ -166,6 +166,8 @@ struct Invitee {
         var fields = ["name": "Grace", "relationship": "PRN", "until": "2001-01-01"]
         #expect(try await nurse.post("\(chart)/guardian", fields).status == 422)
         fields["until"] = "2999-01-01"
+        #expect(try await nurse.post("\(chart)/guardian", fields).text.contains("For an adult"))
+        fields["relationship"] = "GUARD"
         let mistyped = try await Invitee(by: nurse, "\(chart)/guardian", fields)
         let grace = try await Invitee(by: nurse, "\(chart)/guardian", fields)
         #expect(try await mistyped.answer().text.contains("withdrawn"))

@@ -105,7 +105,7 @@ import Testing
             _ = try await store(
                 "RelatedPerson",
                 #"{"resourceType":"RelatedPerson","patient":{"reference":"Patient/\#(child)"},"#
-                    + #""period":{"end":"2099"},"relationship":[{"coding":[{"code":"MTH"}]}],"#
+                    + #""period":{"end":"2099"},"relationship":[{"coding":[{"code":"GUARD"}]}],"#
                     + #""identifier":[{"system":"urn:cairn:person","value":"\#(person)"}]}"#)
             guard child == children[0] else { continue }
             let start = try await browser.send("GET", "/home")

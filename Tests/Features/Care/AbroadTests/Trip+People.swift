@@ -58,7 +58,7 @@ extension Trip {
                 "RelatedPerson", "mother",
                 """
                 \(mother.identifier),"patient":{"reference":"Patient/ada"},"period":{"end":"2099"},
-                "active":\(isActive),"relationship":[{"coding":[{"code":"MTH",
+                "active":\(isActive),"relationship":[{"coding":[{"code":"GUARD",
                 "system":"http://terminology.hl7.org/CodeSystem/v3-RoleCode"}]}],
                 "extension":[{"url":"urn:cairn:guardian-scope",
                 "extension":[{"url":"except","valueCode":"psy"}]}]

@@ -133,8 +133,7 @@ extension AccountHandler {
                 isRequired: true),
             Field(
                 "until", localized("Last day of access"), .date, isRequired: true,
-                hint: localized(
-                    "For a child, no later than the day before they decide for themselves.")),
+                hint: localized("For a child, access ends at the 18th birthday at the latest.")),
             Field(
                 "sensitive", localized("May see sensitive records, such as mental health"),
                 .checkbox),
@@ -157,10 +156,7 @@ extension AccountHandler {
             chart: chart, email: nil,
             fields: fields
         ) { values in
-            guard let until = values["until"], until > FHIRTime.date(Int64(clamping: clock()))
-            else {
-                throw FormError("until", localized("Enter a day in the future."))
-            }
+            let until = try lastDay(of: values, for: chart)
             let guardian = Invitation.Guardian(
                 name: values["name"] ?? "", relationship: values["relationship"] ?? "",
                 until: until, isReadOnly: values["decides"] == nil,
@@ -173,6 +169,24 @@ extension AccountHandler {
             return try firstSigned(
                 Invitation(person: .random(), purpose: .guardian, guardian: guardian))
         }
+    }
+
+    /// The last day of a guardian's access, which for a child is before they come of age.
+    private func lastDay(of values: FormValues, for chart: PatientChart) throws -> String {
+        let today = FHIRTime.date(Int64(clamping: clock()))
+        guard let until = values["until"], until > today else {
+            throw FormError("until", localized("Enter a day in the future."))
+        }
+        guard let born = chart.json["birthDate"]?.string.flatMap(FHIRTime.range),
+            let last = Guardianship.childhoodEndMs(bornMs: born.lowMs).map(FHIRTime.date)
+        else { return until }
+        guard last < today else { return min(until, last) }
+        guard !Guardianship.isParent(values["relationship"] ?? "") else {
+            throw FormError(
+                "relationship",
+                localized("For an adult, choose a legal guardian or a power of attorney."))
+        }
+        return until
     }
 
     /// Checked at the invitation and again at activation, since the chart may change in between.
