@@ -92,9 +92,11 @@ struct SharingParty: Sendable {
 
     /// What is stamped to do so.
     func prepare(
-        _ subject: String, _ records: [String] = [], with other: Identifier, untilMs: UInt64 = 0
+        _ subject: String, _ records: [String] = [], with other: Identifier, untilMs: UInt64 = 0,
+        for requester: Identifier? = nil
     ) throws -> [UInt8] {
-        let prepared = try node.sharing.sender.prepare(subject: subject, records: records)
+        let prepared = try node.sharing.sender.prepare(
+            subject: subject, records: records, for: requester)
         var command = WireSharingCommand()
         command.share.grantee = other.bytes.field
         command.share.handles = prepared.handles.map { $0.bytes.field }

@@ -196,13 +196,25 @@ package final class AccessControl: Sendable {
         // A file's patient is that of the records that reference it.
         question.isAboutNobody = data.subject == nil && data.type != "Binary"
         let decision = Access.decide(question, at: environment, under: rules, steps: steps)
-        guard decision.missing.contains(.relationship), let subject = data.subject,
-            let rule = try treatment(of: subject, by: caller)
-        else { return decision }
+        guard decision.missing.contains(.relationship), let subject = data.subject else {
+            return decision
+        }
+        if data.share == nil {
+            guard let rule = try treatment(of: subject, by: caller) else { return decision }
+            rules.append(rule)
+        } else {
+            guard caller.member == member, caller.isStaff,
+                try subjects(ofPersonWith: subject).contains(where: {
+                    try treatment(of: $0, by: caller) != nil
+                })
+            else { return decision }
+            // A share that one person requested also serves the patient's treating team.
+            for place in rules.indices where rules[place].kind == .share {
+                rules[place].provision.whom = .people([caller.person])
+            }
+        }
         question.isTreating = true
-        return Access.decide(
-            question, at: environment, under: data.share == nil ? rules + [rule] : rules,
-            steps: steps)
+        return Access.decide(question, at: environment, under: rules, steps: steps)
     }
 
     /// All rules about a patient's local records that may apply to a caller.

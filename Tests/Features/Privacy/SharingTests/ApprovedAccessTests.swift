@@ -32,6 +32,37 @@ struct ApprovedAccessTests {
         }
     }
 
+    @Test func aStaffAnswerServesTheRequesterAndTheTreatingTeamForThirtyDays() async throws {
+        try await TestNetwork.with(["Clinic", "Hospital"]) { network in
+            let stage = try await ApprovalStage(network)
+            let record = try await stage.register("Ann")
+            let path = try await stage.ask("Ann", signs: false)
+            let page = try await stage.practitioner.wait(path, for: "Sign and share").text
+            let command = try stage.clinic.party.prepare(
+                "Ann", with: stage.hospital.id,
+                untilMs: #require(
+                    TestReply.attribute("data-until", in: page).flatMap { UInt64($0) }),
+                for: TestReply.attribute("data-requester", in: page).flatMap { Identifier(hex: $0) }
+            )
+            try await stage.practitioner.stamp("sharing", command)
+            try await stage.doctor.wait(record, for: "Gout")
+            try await stage.doctor.wait(path, for: "Granted")
+            #expect(try await stage.colleague.get(record).status == 404)
+
+            let nurse = try await stage.hospital.enrol(.nurse)
+            try await stage.hospital.put(
+                "CareTeam", "team",
+                #","status":"active","subject":{"reference":"Patient/Ann"},"participant":[{"member":"#
+                    + #"{"identifier":{"system":"urn:cairn:person","value":"\#(nurse.id)"}}}]"#)
+            try await nurse.wait(record, for: "Gout")
+            #expect(try await stage.colleague.get(record).status == 404)
+            try await network.pass(days: 31)
+            for person in [stage.doctor, nurse] {
+                #expect(try await !person.get(record).shows("Gout"))
+            }
+        }
+    }
+
     /// The node ends relationships that no record supports any more, and this is not one.
     @Test func approvedAccessLastsInARelationshipNetwork() async throws {
         try await TestNetwork.with(

@@ -46,6 +46,9 @@ extension Consents {
             // Until its terms arrive, the share covers only the copies that it brought.
             guard let terms = try keystore.shareTerms(share.terms) else { return shared }
             shared.records = terms.records.compactMap { Identifier($0) }
+            if let requester = Identifier(terms.provision.person) {
+                shared.provision.whom = .people([requester])
+            }
             rule = shared
         }
         copyRules.withLock { known in

@@ -100,12 +100,13 @@ async function connect(form) {
   await awaitConnections(patient, (all) => all.some((connection) => connection.member === member));
 }
 
-/** Staff answer a request with a share, as `cairn share` makes it. */
+/** Staff answer a request with a share for the requester. */
 async function share({ dataset }) {
-  const { handles, terms } = await (await post(`/api/v1/shares?subject=${dataset.share}`, "text/plain")).json();
+  const place = `/api/v1/shares?subject=${dataset.share}&requester=${dataset.requester}`;
+  const { handles, terms } = await (await post(place, "text/plain")).json();
   await stamp("sharing", 1, field(1, concat(
     field(1, unhex(dataset.grantee)), ...handles.map((handle) => field(2, unhex(handle))),
-    field(3, "read"), field(4, "treat"), field(6, unhex(terms)))));
+    field(3, "read"), field(4, "treat"), field(5, Number(dataset.until)), field(6, unhex(terms)))));
 }
 
 /** A requester or an approver signs the command that the page has prepared. */

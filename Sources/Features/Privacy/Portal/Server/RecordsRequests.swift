@@ -233,7 +233,8 @@ extension RecordsRequests: BlockObserver {
                 request.patient == Identifier(terms.patient)
             else { return false }
             let rule = try access.state.basis(id).flatMap { AccessRule(id, $0.opened, terms) }
-            return try rule.map { try permits($0, request.requester) } ?? true
+            return try rule.map { try permits($0, request.requester) }
+                ?? [nil, request.requester].contains(Identifier(terms.provision.person))
         }?.value
     }
 

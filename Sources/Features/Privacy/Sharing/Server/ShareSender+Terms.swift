@@ -20,12 +20,16 @@ extension ShareSender {
     /// - Parameters:
     ///   - subject: the patient's FHIR id, or the id of their record.
     ///   - names: `Type/id` or ids of records; none for all.
+    ///   - requester: limits the share to this person, and to those who treat the patient there.
     /// - Throws: `NodeError`: `notFound`; `forbidden` for what another member keeps;
     ///   `unprocessable` for another patient's record.
-    package func prepare(subject: String, records names: [String]) throws -> Prepared {
+    package func prepare(subject: String, records names: [String], for requester: Identifier? = nil)
+        throws -> Prepared
+    {
         let scope = try SharedScope(of: subject, records: names, in: records)
         try table.sweep(vault.keystore)
-        let terms = scope.terms
+        var terms = scope.terms
+        if let requester { terms.provision.person = requester.bytes.field }
         do {
             let grant = try vault.keystore.makeGrant()
             let handle =

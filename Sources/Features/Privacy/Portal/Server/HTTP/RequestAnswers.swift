@@ -129,19 +129,22 @@ extension PortalHandler {
     }
 
     private func sharing(_ named: NamedRequest) -> PageSection {
-        { html in
+        let days = RecordsRequests.accessDays
+        let untilMs = clock() + Duration.days(days).ms
+        return { html in
             html.element(
                 "form",
                 [
                     ("class", "stack"), ("data-share", named.row.fhirID),
                     ("data-grantee", "\(named.request.grantee)"),
+                    ("data-requester", "\(named.request.requester)"), ("data-until", "\(untilMs)"),
                 ]
             ) { html in
                 html.element(
                     "p",
-                    "You sign: the clinical staff of \(named.grantee) may see this patient's "
-                        + "records for treatment, except sensitive ones. The patient is notified "
-                        + "and can object.")
+                    "You sign: \(named.requester), and those who treat the patient at "
+                        + "\(named.grantee), may see this patient's records for \(days) days, "
+                        + "except sensitive ones. The patient is notified and can object.")
                 html.element("button", [("class", "first")], "Sign and share")
             }
         }

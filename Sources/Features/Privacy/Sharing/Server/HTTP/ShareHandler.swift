@@ -56,7 +56,16 @@ struct ShareHandler: RouteHandler {
         let patient = try lookup.named(subject, type: "Patient")
         for name in names { try lookup.named(name) }
         try node.access.requireMayShare(patient, by: caller)
-        let prepared = try node.sharing.sender.prepare(subject: subject, records: names)
+        let requester = try parameters.value("requester").map { text in
+            guard let id = Identifier(hex: text), try records.state.person(id) != nil else {
+                throw NodeError(
+                    .badRequest, "the requester is not a person on the ledger",
+                    hint: "give their id, 32 hexadecimal digits")
+            }
+            return id
+        }
+        let prepared = try node.sharing.sender.prepare(
+            subject: subject, records: names, for: requester)
         return StoredShareTerms(
             handles: prepared.handles.map(\.description), terms: "\(prepared.terms)",
             subject: prepared.reference,

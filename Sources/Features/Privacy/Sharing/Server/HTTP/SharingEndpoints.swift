@@ -22,6 +22,12 @@ extension SharingFeature: EndpointProvider {
                             "Type/id or a record's id; repeat for each record. If omitted, all of "
                             + "the patient's records, including future ones.",
                         schema: APISchema.string),
+                    .init(
+                        name: "requester",
+                        summary:
+                            "A person at the grantee. Only they and those who treat the patient "
+                            + "there can then read.",
+                        schema: APISchema.id),
                 ], status: .created, problems: [404, 410, 413, 422, 503, 507]
             ) { try ShareHandler($0).prepare() },
             DepartureHandler.endpoint,
