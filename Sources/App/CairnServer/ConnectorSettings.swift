@@ -2,7 +2,6 @@ import CairnKit
 import DICOMNetwork
 import Etcd
 import HL7v2
-import Receivers
 import Setup
 
 /// The settings of `cairn serve` that are reloaded when their certificate files change.
@@ -43,6 +42,5 @@ struct ConnectorSettings {
             try etcd.checkFiles()
         }
         try certificates.enable(at: node)
-        try ReceiversFeature.requireApprovalsIfNew(node)
     }
 }

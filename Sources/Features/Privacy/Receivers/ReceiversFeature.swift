@@ -17,13 +17,4 @@ package enum ReceiversFeature: NodeFeature, StoreOwner {
             try ErasureNotifier(context), as: (any ErasureParticipant).self,
             (any RemainderSource).self)
     }
-
-    /// Makes subscriptions to all patients wait for approval at a new member, which has none to
-    /// break.
-    package static func requireApprovalsIfNew(_ node: CairnNode) throws {
-        guard node.isNew || node.follows && node.role == nil && node.engine.heads.height == 0 else {
-            return
-        }
-        try node.services[ReceiverRegister.self].change { $0.needsApproval = true }
-    }
 }

@@ -21,7 +21,7 @@ import Testing
         try await TestNetwork.with(["Hospital", "Laboratory"]) { network in
             let stage = Stage(
                 network: network, receiver: receiver,
-                doctor: try await network[0].enrol(.practitioner),
+                doctor: try await network[0].enrol(.practitioner, .privacyOfficer),
                 ada: try await network[0].enrolPatient("ada", #","name":[{"family":"Reed"}]"#))
             try await network[0].put("Patient", "ben")
             try await stage.eachPayloadHasItsForm()
@@ -269,7 +269,7 @@ private struct Stage {
     }
 
     func aChainBeyondTheIndexIsReported() async throws {
-        let nurse = try await network[0].enrol(.nurse)
+        let nurse = try await network[0].enrol(.nurse, .privacyOfficer)
         let criteria = "Observation?has-member:Observation.has-member.code=c39"
         let path = try await subscribe(resource(criteria, "deep"), as: nurse)
         let members = (0..<40).map { ##"{"reference":"#c\##($0)"}"## }.joined(separator: ",")
@@ -281,7 +281,7 @@ private struct Stage {
     }
 
     func erasureAndRestoreCleanCriteria() async throws {
-        let nurse = try await network[0].enrol(.nurse)
+        let nurse = try await network[0].enrol(.nurse, .privacyOfficer)
         try await network[0].put(
             "Patient", "ben", #","name":[{"family":"Reed","given":["Benno"]}]"#)
         func flags(_ query: String) async throws -> String {

@@ -1,6 +1,5 @@
 import CairnKit
 @testable import NodeTestSupport
-import Receivers
 import TestSupport
 import Testing
 
@@ -10,7 +9,6 @@ import Testing
         defer { receiver.stop() }
         TestMember.noticeHosts.withLock { _ = $0.insert("127.0.0.1:\(receiver.port)") }
         try await TestNetwork.with(["Hospital"]) { net in
-            try ReceiversFeature.requireApprovalsIfNew(net[0].node)
             let nurse = try await net[0].enrol(.nurse)
             let officer = try await net[0].enrol(.privacyOfficer)
             let subscription = """
@@ -21,6 +19,12 @@ import Testing
             let made = try await nurse.post("/fhir/Subscription", json: subscription)
             #expect(made.status == 201 && made.shows("approval"), "\(made.text)")
             try await net[0].put("Patient", "p")
+            let ofOne = subscription.replacing(#""Condition""#, with: #""Flag?patient=p""#)
+            let ping = ofOne.replacing(#""payload":"application/fhir+json","#, with: "")
+            #expect(try await !nurse.post("/fhir/Subscription", json: ping).shows("approval"))
+            let chart = try await nurse.post("/fhir/Subscription", json: ofOne)
+            #expect(chart.shows("approval"), "\(chart.text)")
+            try #require(try await nurse.send("DELETE", #require(chart.location)).status < 300)
             try await net[0].put("Condition", "c", #","subject":{"reference":"Patient/p"}"#)
             try await nurse.wait(try #require(made.location) + "/$events", for: "Condition/c")
             #expect(try await officer.get("/receivers").shows("Condition of any patient", "Awaits"))

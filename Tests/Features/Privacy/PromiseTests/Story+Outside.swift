@@ -35,6 +35,7 @@ extension Story {
             "status":"requested","reason":"x","criteria":"Basic","channel":{"type":"rest-hook",
             "endpoint":"http://127.0.0.1:\(receiver.port)/a","payload":"application/fhir+json"}
             """)
+        try await self[.privacyOfficer].approveWaitingReceivers()
     }
 
     func travel() async throws {

@@ -11,17 +11,19 @@ extension Subscriptions {
             .subscription, host, owner: Identifier(kept.person), detail: "Notices, without content")
         guard let search = entry.options.search, let owner = receiver.owner else { return receiver }
         let roles = try PeopleDirectory(state: access.state).person(owner)?.knownRoles ?? []
+        let isOwn = roles.isSubset(of: [.patient, .guardian])
         let isOfOne =
-            try roles.isSubset(of: [.patient, .guardian])
+            try isOwn
             || QueryString.pairs(search.query).contains {
                 ["patient", "subject"].contains($0.name) && !$0.value.isEmpty
                     && !$0.value.contains(",")
             }
         let what = search.topic?.url ?? search.type
+        let hasContent = entry.options.content == .fullResource
         receiver.detail =
             "\(what) of \(isOfOne ? "one patient" : "any patient"), "
-            + (entry.options.content == .fullResource ? "with content" : "without content")
-        if !isOfOne, !roles.contains(.privacyOfficer) {
+            + (hasContent ? "with content" : "without content")
+        if !isOwn, hasContent || !isOfOne, !roles.contains(.privacyOfficer) {
             receiver.terms = .sha256(Array(kept.id) + Array((kept.endpoint + receiver.detail).utf8))
         }
         return receiver

@@ -17,7 +17,6 @@ enum ReceiverStatus: String, Codable, CaseIterable, Sendable {
 /// What the member's privacy officers have decided about receivers.
 final class ReceiverRegister: ReceiverPolicy {
     struct Decisions: Codable, Sendable {
-        var needsApproval = false
         /// By `Receiver.key`.
         var stopped: Set<Digest> = []
         var treatment: Set<Digest> = []
@@ -25,7 +24,7 @@ final class ReceiverRegister: ReceiverPolicy {
         var approved: Set<Digest> = []
 
         func isWaiting(_ receiver: Receiver) -> Bool {
-            needsApproval && receiver.terms.map(approved.contains) == false
+            receiver.terms.map(approved.contains) == false
         }
     }
 
