@@ -21,9 +21,9 @@ etcd:
 
 # Required: the https URL at which other members reach the peer Service, passed through as TCP.
 peerURL: ""
-# The https URL that clients use. Without it, only commands inside the pod can sign requests.
+# Required: the https URL that clients use.
 publicURL: ""
-# A Secret with tls.crt and tls.key, with which the node serves HTTPS itself. Needs publicURL.
+# A Secret with tls.crt and tls.key, with which the node serves HTTPS itself.
 tlsSecret: ""
 # The addresses or CIDR ranges of your ingress, so that audit events show its clients' addresses.
 trustedProxies: []

@@ -56,7 +56,13 @@ package struct ListenerOptions: ParsableArguments {
                 "\(text) is not a valid HOST:PORT", hint: "for example --listen localhost:8080")
         }
         let certificate = try certificate()
-        guard certificate == nil || address.isLoopback || publicURL != nil else {
+        guard certificate != nil || address.isLoopback || publicURL != nil else {
+            throw CommandFailure.usage(
+                "\(text) would serve records to other machines over plain HTTP",
+                hint: "add --tls-certificate, --tls-key and --public-url https://HOST[:PORT]; "
+                    + "behind a TLS proxy, --public-url is enough")
+        }
+        guard address.isLoopback || publicURL != nil else {
             throw CommandFailure.usage(
                 "HTTPS on \(text) needs the address that clients use",
                 hint: "add --public-url https://HOST[:PORT], with a host that the certificate names"

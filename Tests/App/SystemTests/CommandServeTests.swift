@@ -167,19 +167,14 @@ struct CommandServeTests {
         expect(elsewhere, 4, "error: cannot listen on 192.0.2.1:0: ", "hint: specify an address")
     }
 
-    /// An address that stands for all of them is none that a client can use.
-    @Test func aListenerForAllSaysWhereToGoAndThatItIsOpen() async throws {
+    @Test func plainHTTPIsServedBeyondLoopbackOnlyToAProxy() async throws {
         let folder = try TempFolder("serve")
-        let all = try await RunningServer.start(folder.url("all").path, listen: "0.0.0.0:0")
-        let port = all.address.split(separator: ":").last.map(String.init) ?? ""
-        #expect(all.url == "http://0.0.0.0:\(port)")
-        #expect(try await all.stop().exit == 0)
-        let said = all.stderr
-        #expect(said.contains("export CAIRN_SERVER=http://localhost:\(port) "), "\(said)")
-        let warnings = said.split(separator: "\n").filter { $0.contains("plain HTTP") }
-        #expect(warnings.count == 1 && warnings[0].contains("TLS"), "\(said)")
-        let one = try await RunningServer.start(folder.url("one").path)
-        #expect(try await one.stop().exit == 0)
-        #expect(!one.stderr.contains("plain HTTP"), "\(one.stderr)")
+        let data = folder.url("all").path
+        let open = try await CairnBinary.run(["serve", "--data", data, "--listen", "0.0.0.0:0"])
+        #expect(open.exit == 2 && open.stderr.contains("plain HTTP"), "\(open)")
+        #expect(!FileManager.default.fileExists(atPath: data))
+        let proxied = try await RunningServer.start(
+            data, listen: "0.0.0.0:0", arguments: ["--public-url", "https://records.example.org"])
+        #expect(try await proxied.stop().exit == 0)
     }
 }

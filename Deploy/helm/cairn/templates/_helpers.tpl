@@ -19,13 +19,13 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- $settings := dict
   "member" (required "member is missing; expected the member's name" .Values.member)
   "listen" "0.0.0.0:8080"
+  "publicURL" (required "publicURL is missing; expected https://HOST" .Values.publicURL)
   "peerListen" "0.0.0.0:9443"
   "peerURL" (required "peerURL is missing; expected https://HOST:PORT" .Values.peerURL)
   "etcdCA" "/etc/cairn/etcd/ca.crt"
   "etcdCert" "/etc/cairn/etcd/tls.crt"
   "etcdKey" "/etc/cairn/etcd/tls.key" }}
 {{- with .Values.etcd.endpoints }}{{ $_ := set $settings "etcd" . }}{{ end }}
-{{- with .Values.publicURL }}{{ $_ := set $settings "publicURL" . }}{{ end }}
 {{- with .Values.trustedProxies }}{{ $_ := set $settings "trustedProxies" . }}{{ end }}
 {{- if .Values.tlsSecret }}
 {{- $_ := set $settings "tlsCertificate" "/etc/cairn/tls/tls.crt" }}

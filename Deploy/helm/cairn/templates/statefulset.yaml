@@ -53,7 +53,7 @@ spec:
             {{- if .Values.tlsSecret }}
             # For `kubectl exec`: the certificate does not name localhost.
             - name: CAIRN_SERVER
-              value: {{ required "tlsSecret needs publicURL" .Values.publicURL | quote }}
+              value: {{ .Values.publicURL | quote }}
             {{- end }}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
