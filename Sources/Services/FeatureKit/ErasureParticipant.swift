@@ -5,8 +5,8 @@ import NodeSupport
 ///
 /// Every feature that stores patient data must take part. Any step may be repeated after a crash.
 package protocol ErasureParticipant: Sendable {
-    /// Called while the records can still be read.
-    func willErase(_ erasure: WireErasureState) async
+    /// Called while the records can still be read. If it throws, the erasure is tried again later.
+    func willErase(_ erasure: WireErasureState) async throws
     /// Removes its data about records whose keys are destroyed. Their index rows still exist.
     func erase(_ records: [Identifier], for erasure: Digest) throws
     /// Returns once nothing that it keeps, here or elsewhere, can decrypt the erased records. The

@@ -11,7 +11,9 @@ package enum CareFeature: EndpointProvider, NodeFeature, NoticeKindProvider, Sto
         (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
         (any PageContributor.Type).self, (any StoreOwner.Type).self,
     ]
-    package static let stores = [ClinicProfileStore.declaration, Numbering.declaration]
+    package static let stores = [
+        ClinicProfileStore.declaration, ErasedInvoices.declaration, Numbering.declaration,
+    ]
     package static let noticeKinds = Notice.Kind.appointments
     package static let requiredServices: [any Sendable.Type] = [
         FormularyStore.self, ShareExchange.self, TermStore.self,
@@ -20,6 +22,7 @@ package enum CareFeature: EndpointProvider, NodeFeature, NoticeKindProvider, Sto
     package static func open(_ context: NodeContext) throws {
         context.services.add(try ClinicProfileStore(context), as: (any SiteProfile).self)
         context.services.add(try Numbering(context))
+        context.services.add(try ErasedInvoices(context), as: (any ErasureParticipant).self)
         context.services.add(
             CashBookRule(index: context.records.index), as: (any WriteRuleSource).self)
         context.services.add(CareService(context), as: (any RecordNoticeSource).self)

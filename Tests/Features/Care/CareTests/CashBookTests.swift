@@ -140,6 +140,23 @@ extension Clinic {
         }
     }
 
+    @Test func erasingAPatientLeavesHerMoneyInAClosedDay() async throws {
+        try await Clinic.with { clinic in
+            let clerk = clinic.clerk
+            let invoice = try await clinic.invoice()
+            try await clerk.save(invoice, ["method": "Card"])
+            try await clerk.save(invoice, Self.refund.merging(["seen": "1", "refund": "5"]) { $1 })
+            let day = try await clerk.save(
+                Self.book, ["seen": "2", "float-EUR": "5", "counted-EUR": "0"])
+            let report = try await clerk.get(Self.book + ".csv").text
+            try await clinic.site.erase(patient: "41")
+            let book = try await clerk.get(day)
+            #expect(book.shows("Takings: 25.00 EUR", "INV-1", "An erased patient"), "\(book.text)")
+            #expect(!book.shows("add up") && !book.shows(invoice))
+            #expect(try await clerk.get(Self.book + ".csv").text == report)
+        }
+    }
+
     @Test func anotherZoneMovesNoEntryToAnotherDay() async throws {
         try await Clinic.with { clinic in
             let administrator = clinic.site.administrator

@@ -111,7 +111,7 @@ struct Participant: Sendable {
         .init(SharingFeature.self, stores: ["stolen-keys"]) { try await $0.share() },
         .init(PatientIdentityFeature.self) { try await $0.registerAtClinic() },
         .init(PortalFeature.self) { try await $0.requestAccess() },
-        .init(CareFeature.self, stores: ["clinic-numbers", "clinic-profile"]) {
+        .init(CareFeature.self, stores: ["clinic-numbers", "clinic-profile", "erased-invoices"]) {
             try await $0.chart()
             try await $0.spendDay()
         },

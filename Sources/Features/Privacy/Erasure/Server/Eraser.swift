@@ -227,7 +227,7 @@ package final class Eraser: Sendable {
         }
         if begun == nil, isAwaited {
             try savePatients(of: erasure, id)
-            for participant in participants { await participant.willErase(erasure) }
+            for participant in participants { try await participant.willErase(erasure) }
         }
         let work = try begun ?? destroyKeys(id, of: try versions(of: erasure, id))
         CrashPoint.afterDestroying.pass()

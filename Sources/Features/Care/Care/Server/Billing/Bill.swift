@@ -11,9 +11,9 @@ enum InvoiceMark {
 }
 
 /// A line of the cash book.
-struct CashEntry {
+struct CashEntry: Codable, Sendable {
     /// After a reversal the amount is owed again. After a refund it is not.
-    enum Kind: String { case payment, refund, reversal, cancellation }
+    enum Kind: String, Codable, Sendable { case payment, refund, reversal, cancellation }
 
     static let cash = translatable("Cash")
     static let methods = [
@@ -100,20 +100,27 @@ struct Bill {
 
     /// `nil` if the invoice was erased, or deleted before the cash desk had anything to do with it.
     init?(_ found: FoundRecord, _ care: CareReader) async throws {
+        try await self.init(found, care.records) { await care.staff.clinicianName($0) }
+    }
+
+    /// - Parameter name: of a member of staff.
+    init?(_ found: FoundRecord, _ records: Records, name: (Identifier) async -> String)
+        async throws
+    {
         current = found.row
         let rows =
             found.data.share == nil
-            ? try care.records.index.history(record: found.row.record).filter {
+            ? try records.index.history(record: found.row.record).filter {
                 $0.version <= found.row.version
             } : [found.row]
-        let versions = try await care.records.open(
+        let versions = try await records.open(
             rows.reversed(), for: .bookkeeping, isDecided: true)
         guard let first = versions.first(where: { !$0.row.deleted }) else { return nil }
         record = try CareRecord(first)
         issued = record
         for stored in versions {
-            if try await take(stored, care) { continue }
-            let person = await care.staff.clinicianName(stored.sidecar.author)
+            if try await take(stored, name) { continue }
+            let person = await name(stored.sidecar.author)
             let time = Local.minute(stored.row.lastUpdatedMs)
             warning = localized(
                 """
@@ -125,7 +132,9 @@ struct Bill {
     }
 
     /// Adds a version's new entries, unless it lacks or alters an earlier one.
-    private mutating func take(_ stored: StoredVersion, _ care: CareReader) async throws -> Bool {
+    private mutating func take(_ stored: StoredVersion, _ name: (Identifier) async -> String)
+        async throws -> Bool
+    {
         guard !stored.row.deleted else { return false }
         let version = try CareRecord(stored)
         let stated = CashEntry.all(in: version)
@@ -137,7 +146,7 @@ struct Bill {
         if stated.isEmpty { issued = version }
         for var entry in stated.dropFirst(entries.count) {
             if entry.person == nil {
-                entry.person = await care.staff.clinicianName(stored.sidecar.author)
+                entry.person = await name(stored.sidecar.author)
             }
             entry.isImported = stored.row.version == 1
             entries.append(entry)

@@ -56,6 +56,14 @@ struct DayClose {
     }
 }
 
+/// An invoice's entries in a day or month.
+struct BookedInvoice {
+    let number: String
+    let entries: [CashEntry]
+    /// `nil` if it was erased.
+    let bill: Bill?
+}
+
 /// Serves a day's entries and its close.
 struct CashBook: CareHandler {
     let care: CareReader
@@ -82,7 +90,7 @@ struct CashBook: CareHandler {
     }
 
     /// The invoices that were written to around a day or month, with their entries of that period.
-    func bills(in period: String) async throws -> [(bill: Bill, entries: [CashEntry])] {
+    func bills(in period: String) async throws -> [BookedInvoice] {
         guard let span = FHIRTime.range(period) else { return [] }
         var query = IndexHistoryQuery(
             type: "Invoice", sinceMs: span.lowMs - Self.zoneMs, limit: IndexLimits.pageRowsMax,
@@ -96,9 +104,21 @@ struct CashBook: CareHandler {
             }
             query.cursor = page.nextCursor
         } while query.cursor != nil
-        return try await CashDesk(care: care).bills(Array(invoices.values)).map { bill in
-            (bill, bill.entries.filter { !$0.isImported && day(of: $0).hasPrefix(period) })
+        func inPeriod(_ entries: [CashEntry]) -> [CashEntry] {
+            entries.filter { !$0.isImported && day(of: $0).hasPrefix(period) }
         }
+        let bills = try await CashDesk(care: care).bills(Array(invoices.values))
+        // While an erasure is under way, an invoice is in both places.
+        let present = Set(bills.map { "\($0.current.record)" })
+        let erased = try services[ErasedInvoices.self]
+            .invoices(fromMs: span.lowMs - Self.zoneMs, untilMs: span.highMs + Self.zoneMs)
+            .filter { !present.contains($0.record) }
+        return bills.map {
+            BookedInvoice(number: $0.number, entries: inPeriod($0.entries), bill: $0)
+        }
+            + erased.map {
+                BookedInvoice(number: $0.number, entries: inPeriod($0.entries), bill: nil)
+            }
     }
 
     /// The oldest first. A deletion takes none away.
@@ -125,11 +145,15 @@ struct CashBook: CareHandler {
             return try await answer(form: form) { try await close(day, $0) }
         }
         var rows = [(ms: Int64, cells: [Cell])]()
-        for (bill, entries) in bills where !entries.isEmpty {
-            let patient = try await CashDesk(care: care).patientCell(bill)
-            rows += entries.map { entry in
+        for invoice in bills where !invoice.entries.isEmpty {
+            var patient = Cell.text(localized("An erased patient"))
+            if let bill = invoice.bill {
+                patient = try await CashDesk(care: care).patientCell(bill)
+            }
+            rows += invoice.entries.map { entry in
                 let cells: [Cell] = [
-                    .text(zone.local(LocalTime(ms: entry.ms)).clock), patient, .text(bill.number),
+                    .text(zone.local(LocalTime(ms: entry.ms)).clock), patient,
+                    .text(invoice.number),
                     .text(entry.title), .text(entry.shownMethod), .text(entry.person),
                     .text(entry.shownAmount),
                 ]
@@ -140,7 +164,7 @@ struct CashBook: CareHandler {
         return await page(title: localized("Cash book")) { html in
             html.periodChoice("day", day)
             html.paragraph(Local.date(day), style: "lead")
-            for warning in bills.compactMap(\.bill.warning) {
+            for warning in bills.compactMap(\.bill?.warning) {
                 html.paragraph(warning, style: "alert")
             }
             html.takings(Takings.of(entries) { $0.shownMethod })

@@ -24,7 +24,7 @@ struct MonthlyReport {
         month = try book.period("month")
         let bills = try await book.bills(in: month)
         entries = bills.flatMap(\.entries)
-        warnings = bills.compactMap(\.bill.warning)
+        warnings = bills.compactMap(\.bill?.warning)
         let byDay = Dictionary(grouping: entries) { book.day(of: $0) }
         for number in 1...31 {
             let day = month + (number < 10 ? "-0" : "-") + "\(number)"
