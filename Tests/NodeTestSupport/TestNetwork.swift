@@ -70,6 +70,8 @@ struct TestNetwork: Sendable {
         let directory = DataDirectory(folder.path + "/\(members.count)")
         var configuration = NodeConfiguration(directory: directory)
         configuration.founding.member = name
+        // Most tests erase only to see what follows. SecondSignerTests has the default.
+        configuration.erasureDelayDays = 0
         try configure(&configuration)
         if let first = members.first {
             try await eventually("the founder can order") {

@@ -33,6 +33,7 @@ final class TestNode: Sendable {
     ) async throws {
         directory = DataDirectory(path)
         var configuration = NodeConfiguration(directory: directory)
+        configuration.erasureDelayDays = 0
         configure(&configuration)
         let node = try await CairnNode.open(configuration, clock: clock)
         self.node = node

@@ -1,4 +1,5 @@
 import CairnKit
+import TestSupport
 import Testing
 
 extension TestPerson {
@@ -28,6 +29,20 @@ extension TestPerson {
         let links = try await page("/receivers").matches(of: /"(\/receivers\/\w+)">([^<]+)/)
         try await save(
             String(try #require(links.first { $0.2.hasPrefix(name) }).1), ["status": status])
+    }
+
+    /// As a privacy officer.
+    func approveWaitingReceivers() async throws {
+        for receiver in try await get("/api/v1/receivers").json.items("receivers")
+        where receiver.at("status") == "waiting" {
+            let path = "/api/v1/receivers/\(receiver.at("id") ?? "")/approve"
+            try #require(try await send("POST", path).status == 200)
+        }
+    }
+
+    /// As a privacy officer; sets a retention schedule under which a patient's request can erase.
+    func keepNothing() async throws {
+        try await stamp("erasure", ErasureContractCommand.retention([.keepingNothing]).bytes)
     }
 
     /// As a privacy officer; replaces the member's policy.

@@ -262,6 +262,7 @@ final class TwoNodes: Sendable {
         var configuration = NodeConfiguration(directory: directory)
         configuration.reserveBytes = reserveBytes
         configuration.sealsByX25519 = byX25519
+        configuration.erasureDelayDays = 0
         let node = try await CairnNode.open(configuration, clock: { clocks.second() })
         let wallet = try WalletFile.read(directory.administratorWallet).unlock(passphrase: nil)
         let caller = Caller(

@@ -22,6 +22,7 @@ struct OptionSetting: Sendable {
         OptionSetting("peerListen", \.peerListen),
         OptionSetting("peerURL", \.peerURL),
         OptionSetting("passphrase", \.passphrase),
+        OptionSetting("erasureDelay", \.erasureDelay),
         OptionSetting("listen", \.listener.listen),
         OptionSetting("publicURL", \.listener.publicURL),
         OptionSetting("tlsCertificate", \.listener.tlsCertificate),

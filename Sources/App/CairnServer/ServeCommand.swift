@@ -81,6 +81,12 @@ package struct ServeCommand: AsyncParsableCommand {
     @Flag(help: "At the first start, ask for a passphrase for the administrator's wallet.")
     var passphrase = false
 
+    @Option(
+        help: ArgumentHelp(
+            "The wait before an officer can approve their own erasure request. (default: 7)",
+            valueName: "days"))
+    var erasureDelay: UInt16?
+
     @OptionGroup package var keys: KeyOptions
     @OptionGroup package var partners: PartnerOptions
     @OptionGroup package var outside: OutsideOptions
@@ -314,6 +320,7 @@ package struct ServeCommand: AsyncParsableCommand {
         configuration.founding.quorum = try etcd.finalityQuorum()
         configuration.etcd = try await etcd.settings(isFounding: isFounding)
         configuration.founding.etcd = configuration.etcd.endpoints
+        if let erasureDelay { configuration.erasureDelayDays = Int(erasureDelay) }
         partners.apply(to: &configuration)
         try outside.apply(settings, to: &configuration)
         return configuration

@@ -27,6 +27,8 @@ package struct NodeConfiguration: Sendable {
     package var sealsByX25519 = false
     /// Whether an ordering node orders although no member confirms that it was not replaced.
     package var ordersAlone = false
+    /// After how many days somebody can approve an erasure that they requested themselves.
+    package var erasureDelayDays = 7
     /// A directory on another disk for break-glass journals, in case the node's own is full.
     package var emergencyJournal: String?
     /// Timestamps from outside; `nil` for none.

@@ -5,6 +5,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import TestSupport
 import Testing
 
 /// A patient's erasure request in the console, and its review.
@@ -19,6 +20,8 @@ import Testing
             let form = "/patients/ada/erasure"
             let officer = try await User(.privacyOfficer, at: server)
             let administrator = try await User(.administrator, at: server)
+            let schedule = ErasureContractCommand.retention([.keepingNothing])
+            #expect(try await officer.submit(schedule.bytes).problem == "")
             let file = try await server.send(
                 "PUT", "/fhir/Binary/scan", headers: [("content-type", "text/plain")], body: [0x41])
             try #require(file.status == 201)

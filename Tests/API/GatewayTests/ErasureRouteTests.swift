@@ -51,7 +51,7 @@ import Testing
             stamped: false)
         #expect(bare.result.error.hasPrefix("forbidden"))
         let asked = try await give(
-            .request(records: [record], ground: "patient-request", reason: nil), server)
+            .request(records: [record], ground: "unlawful", reason: nil), server)
         #expect(asked.result.error == "" && asked.result.receipt.refused == "")
         let open = try await server.send("GET", "/api/v1/erasures")
         let listed = try #require(open.json["erasures"] as? [[String: Any]])

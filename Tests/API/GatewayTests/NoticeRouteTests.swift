@@ -102,7 +102,7 @@ extension AccessRouteTests {
                 + #""subject":{"reference":"Patient/\#(patient)"}}"#, "Observation")
         let id = try await give(
             .request(
-                records: [try #require(Identifier(hex: record))], ground: "patient-request",
+                records: [try #require(Identifier(hex: record))], ground: "unlawful",
                 reason: nil), person, own)
         #expect(try await inbox(officer).contains("erasure-awaits"))
         // Nothing is gone where somebody decides who may not.

@@ -63,6 +63,7 @@ struct TestServer: Sendable {
         // Reads make no blocks, so that tests see whether something was written.
         configuration.accessCommitMs = nil
         configuration.indexPlanning = planning
+        configuration.erasureDelayDays = 0
         let node = try await CairnNode.open(configuration, clock: clock)
         let wallet = try WalletFile.read(directory.administratorWallet).unlock(passphrase: nil)
         let (ports, found) = AsyncStream<Int>.makeStream()

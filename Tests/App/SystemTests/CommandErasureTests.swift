@@ -7,7 +7,7 @@ struct CommandErasureTests {
     private static let passphrase = ["CAIRN_PASSPHRASE": "a long passphrase"]
 
     @Test func erasureCertificateVerifiesOffline() async throws {
-        let bench = try await ErasureBench.start("erase")
+        let bench = try await ErasureBench.start("erase", delayDays: 7)
         let ids = try await bench.patients(["Okafor", "Lindqvist"])
         let path = bench.folder.path + "/okafor.cert"
         let erase = ["erase", "--subject", ids[0], "--ground", "unlawful", "--out", path]
@@ -22,7 +22,16 @@ struct CommandErasureTests {
         let lifted = try await bench.server.run(["erasure", "lift", id, "--reason", "over"])
         #expect(lifted.exit == 0, "\(lifted)")
 
-        let erased = try await bench.server.run(erase)
+        for words in ["nothing was erased yet", "your own request"] {
+            let alone = try await bench.server.run(erase)
+            #expect(alone.exit == 3 && alone.stderr.contains(words), "\(alone)")
+        }
+        let second = bench.folder.path + "/second.wallet"
+        _ = try await bench.server.run(["wallet", "new", "--out", second])
+        let enrolled = try await bench.server.run(
+            ["person", "enrol", "--wallet-public", second, "--role", "privacy-officer"])
+        try #require(enrolled.exit == 0, "\(enrolled)")
+        let erased = try await bench.server.run(erase + ["--wallet", second])
         #expect(erased.exit == 0, "\(erased)")
         let named = "erasing 1 record: Patient/\(ids[0])"
         #expect(erased.stderr.split(separator: "\n").first == named[...], "\(erased)")

@@ -159,6 +159,10 @@ import Testing
         let browser = console.browser
         let server = console.server
         let line = "cairn person add-key"
+        let schedule = officer + ".schedule"
+        try "* * change 0".write(toFile: schedule, atomically: false, encoding: .utf8)
+        let set = try await server.run(["erasure", "retention", schedule, "--wallet", officer])
+        try #require(set.exit == 0, "\(set)")
         try await PersonKeyTests.register(line, browser, server, with: patient)
         try await console.open("/patients/41/erasure")
         try await console.look("erasure-request", at: "all records of Ngozi Okafor")

@@ -10,9 +10,10 @@ struct ErasureBench {
 
     var data: String { server.data }
 
-    static func start(_ name: String) async throws -> ErasureBench {
+    static func start(_ name: String, delayDays: Int = 0) async throws -> ErasureBench {
         let folder = try TempFolder(name)
-        let server = try await RunningServer.start(folder.path + "/data")
+        let server = try await RunningServer.start(
+            folder.path + "/data", arguments: ["--erasure-delay", "\(delayDays)"])
         let client = try await server.client()
         let person = try #require(
             try await client.get("/api/v1/people/me").object["id"] as? String)

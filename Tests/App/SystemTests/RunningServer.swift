@@ -62,9 +62,11 @@ final class RunningServer: Sendable {
         _ data: String, listen: String = "127.0.0.1:0", crashAt: String? = nil,
         arguments: [String] = [], environment: [String: String] = [:], program: String? = nil
     ) throws -> ChildProcess {
-        try ChildProcess(
+        // Most tests erase only to see what follows. The last value of an option counts.
+        let erasing = program == nil ? ["--erasure-delay", "0"] : []
+        return try ChildProcess(
             try program ?? CairnBinary.path(),
-            ["serve", "--data", data, "--listen", listen] + arguments,
+            ["serve", "--data", data, "--listen", listen] + erasing + arguments,
             environment: environment.merging(crashAt.map { ["CAIRN_CRASH_AT": $0] } ?? [:]) { $1 })
     }
 

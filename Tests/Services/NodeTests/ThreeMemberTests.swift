@@ -29,6 +29,7 @@ import Testing
             try await doctor.wait("/fhir/Patient", for: "Roe")
 
             let officer = try await clinic.enrol(.privacyOfficer)
+            try await officer.keepNothing()
             let asked = try await patient.sign(
                 try await patient.post("/patients/41/erasure", form: ["understood": "yes"]))
             let request = "/erasures/\(try #require(asked.first))"

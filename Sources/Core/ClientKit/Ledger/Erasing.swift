@@ -46,36 +46,7 @@ package enum ErasureContractCommand: Sendable {
     }
 }
 
-/// A record that an erasure would cover, as reported by a node.
-package struct ErasedScope: Sendable {
-    package let record: Identifier
-    /// Type and id.
-    package let reference: String
-}
-
 extension CairnHTTPClient {
-    /// The records that erasing a record or a patient would cover.
-    ///
-    /// - Parameters:
-    ///   - query: `record` or `subject`, as the API takes it.
-    ///   - ground: if given, the request fails if erasure on this ground is blocked.
-    package func erasureScope(
-        _ query: (name: String, value: String), ground: String?
-    ) async throws -> [ErasedScope] {
-        var target = "/api/v1/erasures/scope?\(query.name)=\(RequestTarget.segment(query.value))"
-        if let ground { target += "&ground=\(RequestTarget.segment(ground))" }
-        let answer = try await send(ClientRequest(.get, target))
-        guard let root = answer.json,
-            let records = root["records"]
-        else { throw ClientError.unexpected(what: "the list of records is missing") }
-        return try records.elements.map { view in
-            guard let record = view["record"]?.string.flatMap({ Identifier(hex: $0) }) else {
-                throw ClientError.unexpected(what: "a record has no id")
-            }
-            return ErasedScope(record: record, reference: view["reference"]?.string ?? "")
-        }
-    }
-
     /// Fetches an erasure's certificate, waiting while the erasure is in progress.
     package func erasureCertificate(_ id: Digest) async throws -> [UInt8] {
         let answer = try await send(

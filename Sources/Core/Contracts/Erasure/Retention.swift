@@ -5,6 +5,15 @@ package enum Retention {
     static let rulesMax = 256
     static let yearsMax: UInt32 = 200
 
+    /// The rule for records that a member's schedule does not cover. Ten years is a common
+    /// statutory minimum, and keeping too long can be put right.
+    package static var standard: WireRetentionRule {
+        var rule = WireRetentionRule()
+        rule.trigger = Trigger.change.rawValue
+        rule.years = 10
+        return rule
+    }
+
     /// From when the years of a rule count.
     package enum Trigger: String, Sendable, CaseIterable {
         /// The record's newest version.

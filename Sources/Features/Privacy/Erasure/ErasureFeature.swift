@@ -27,7 +27,10 @@ package enum ErasureFeature: NodeFeature {
             as: (any RemainderSource).self)
         context.services.add(DerivedRemainders(eraser: eraser), as: (any RemainderSource).self)
         context.services.add(
-            ErasureValidator(records: context.records), as: (any IntentValidator).self)
+            ErasureValidator(
+                records: context.records,
+                secondSigner: SecondSigner(context.records, context.configuration)),
+            as: (any IntentValidator).self)
     }
 }
 
@@ -71,9 +74,11 @@ extension Eraser: PrimaryWorker {
 /// Refuses erasures that retention rules, or the records themselves, do not allow.
 private struct ErasureValidator: IntentValidator {
     let records: Records
+    let secondSigner: SecondSigner
 
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
-        try await ErasureRules(records).requireAllowed(intent, isCosigned: stamps.count > 1, reader)
+        try await ErasureRules(records).requireAllowed(
+            intent, isCosigned: stamps.count > 1, secondSigner, reader)
     }
 }
 

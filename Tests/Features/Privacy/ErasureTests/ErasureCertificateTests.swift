@@ -201,7 +201,7 @@ struct ErasureCertificateTests {
             let scope = try await stage.records.erasure.scope(
                 .record("Observation/\(observations[0])"))
             let asked = try await stage.give(
-                .request(records: scope.map(\.record), ground: "patient-request", reason: nil))
+                .request(records: scope.map(\.record), ground: "unlawful", reason: nil))
             #expect(asked.refusal == nil)
             await #expect(throws: NodeError.self) {
                 try await stage.node.node.certificates.certificate(asked.id)

@@ -1,6 +1,7 @@
 import ClientKit
 import FeatureKit
 import LedgerCore
+import LedgerRuntime
 @testable import NodeTestSupport
 import RecordStore
 import Testing
@@ -13,9 +14,11 @@ import Testing
     }
 
     @Test func duplicatesAreErasedWithTheSurvivorUnlessHeldButNotViceVersa() async throws {
-        try await TestNetwork.with(["Hospital"]) { network in
+        try await TestNetwork.with(["Hospital"], configure: { $0.erasureDelayDays = 7 }) {
+            network in
             let hospital = network[0]
             let officer = try await hospital.enrol(.privacyOfficer)
+            try await officer.keepNothing()
             let ada = try await hospital.enrolPatient("ada")
             let ben = try await hospital.enrolPatient("ben")
             let cy = try await hospital.enrolPatient("cy-old", Self.merged("Cyr", into: "cy"))

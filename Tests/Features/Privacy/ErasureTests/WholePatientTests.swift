@@ -41,6 +41,7 @@ import struct LedgerCore.Digest
             try stage.subscribe(clinic.administrator, to: "\(patient)")
             let objection = try await stage.objectAndBreakGlass()
 
+            try await stage.officer.keepNothing()
             let request = ErasureContractCommand.request(
                 records: try await scope().map(\.record), ground: "patient-request", reason: nil)
             let id = try await stage.ada.stamp("erasure", request.bytes)

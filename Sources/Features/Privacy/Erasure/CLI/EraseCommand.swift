@@ -8,10 +8,13 @@ struct EraseCommand: AsyncParsableCommand {
         abstract: "Permanently erase records and save the erasure certificate.",
         discussion: """
             This cannot be undone. All versions are destroyed, with their keys, index entries, \
-            copies, fragments and referenced files. Requires the privacy-officer role. A legal \
-            hold blocks erasure, as does the retention schedule for some grounds. --ask only \
-            requests the erasure, for a privacy officer to decide. On a terminal, the command asks \
-            for confirmation. It then lists each member's receipt, and what remains with whom.
+            copies, fragments and referenced files. A legal hold blocks erasure, as does the \
+            retention schedule for some grounds.
+
+            An erasure takes two steps. The first run requests it, as --ask does. A privacy \
+            officer approves it by running the same command; the requester can do so only after \
+            the node's --erasure-delay. On a terminal, that run asks for confirmation. It then \
+            lists each member's receipt, and what remains with whom.
 
             GROUNDS: \(ErasureGround.allCases.map(\.rawValue).joined(separator: ", ")) \
             (docs/guides/erasure.md).
@@ -48,31 +51,59 @@ struct EraseCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let reason = ask ? nil : reason ?? ground
         try await erasing.server.withClient { client, wallet in
-            let records = try await choice.records(
-                client, ground: reason == nil ? nil : ground,
-                what: reason == nil ? "requesting erasure of" : "erasing")
-            if reason != nil { try Self.confirm() }
-            var erased: [(id: Digest, out: String)] = []
-            for start in stride(from: 0, to: records.count, by: ErasureContractCommand.recordsMax) {
-                let part = Array(records.dropFirst(start).prefix(ErasureContractCommand.recordsMax))
-                let id = try await erasing.submit(
-                    .request(records: part, ground: ground, reason: reason), client, wallet)
-                guard let out else {
-                    erasing.output.tell("requested erasure \(id)", [("erasure", "\(id)")])
-                    continue
-                }
+            let scope = try await choice.scope(client, ground: ask ? nil : ground)
+            guard let out, scope.delayDays == nil else {
+                return try await request(scope, client, wallet)
+            }
+            scope.records.announce("erasing")
+            try Self.confirm()
+            let reason = reason ?? ground
+            var erased = try await submit(
+                scope.records.filter { $0.request == nil }.ids, reason: reason, client, wallet)
+            for id in scope.records.compactMap({ $0.request.flatMap { Digest(hex: $0) } })
+            where !erased.contains(id) {
+                _ = try await erasing.submit(
+                    .decide(id, approved: true, reason: reason), client, wallet)
                 Output.error("erasure \(id)\n")
-                let name =
-                    start == 0 ? out : "\(out).\(start / ErasureContractCommand.recordsMax + 1)"
-                erased.append((id, name))
+                erased.append(id)
             }
             // Only now: one that is late must not keep the other records from going.
-            for (id, name) in erased {
+            for (place, id) in erased.enumerated() {
+                let name = place == 0 ? out : "\(out).\(place + 1)"
                 try await ErasureCertificateCommand.save(id, to: name, client, erasing)
             }
         }
+    }
+
+    /// Fails afterwards if the caller meant to erase, so that no script takes that for done.
+    private func request(_ scope: ErasureScope, _ client: CairnHTTPClient, _ wallet: Wallet)
+        async throws
+    {
+        scope.records.announce("requesting erasure of")
+        for id in try await submit(scope.records.ids, reason: nil, client, wallet) {
+            erasing.output.tell("requested erasure \(id)", [("erasure", "\(id)")])
+        }
+        guard let days = scope.delayDays else { return }
+        throw CommandFailure(
+            .refused, "not-erased", "nothing was erased yet, because the request needs approval",
+            hint: "another privacy officer can run the same command now, and you in "
+                + Counted.text(days, "day"))
+    }
+
+    /// Requests the erasure in as many parts as it needs, and with a reason also approves it.
+    private func submit(
+        _ records: [Identifier], reason: String?, _ client: CairnHTTPClient, _ wallet: Wallet
+    ) async throws -> [Digest] {
+        var ids: [Digest] = []
+        for start in stride(from: 0, to: records.count, by: ErasureContractCommand.recordsMax) {
+            let part = Array(records.dropFirst(start).prefix(ErasureContractCommand.recordsMax))
+            let id = try await erasing.submit(
+                .request(records: part, ground: ground, reason: reason), client, wallet)
+            if reason != nil { Output.error("erasure \(id)\n") }
+            ids.append(id)
+        }
+        return ids
     }
 
     /// A mistyped id would take another patient's records. Scripts have no terminal, and go on.

@@ -28,29 +28,39 @@ struct RecordChoice: ParsableArguments {
         }
     }
 
-    /// Asks the node which records these are, and names them.
+    /// Asks the node which records these are. Patients come last, since the others are found and
+    /// their retention is counted by them.
     ///
     /// - Parameter ground: refused where something stands in its way.
-    func records(
-        _ client: CairnHTTPClient, ground: String? = nil, what: String
-    ) async throws -> [Identifier] {
-        let query = subject.map { ("subject", $0) } ?? ("record", record ?? "")
-        let scope: [ErasedScope]
+    func scope(_ client: CairnHTTPClient, ground: String? = nil) async throws -> ErasureScope {
+        let call = try ErasureRoutes.scope.call(query: [
+            "record": record, "subject": subject, "ground": ground,
+        ])
+        let scope: ErasureScope
         do {
-            scope = try await client.erasureScope(query, ground: ground)
+            scope = try await client.answer(to: call)
         } catch ClientError.refused(403, let answer) {
             // A patient reads no lists of records, and may know the id of one.
-            guard let own = record.flatMap({ Identifier(hex: $0) }) else {
+            guard let record, Identifier(hex: record) != nil else {
                 throw ClientError.refused(status: 403, answer)
             }
-            return [own]
+            return ErasureScope(records: [.init(record: record, reference: record)])
         }
-        let names = scope.map(\.reference).joined(separator: ", ")
+        let isPatient = { (one: ErasureScope.Record) in one.reference.hasPrefix("Patient/") }
+        return ErasureScope(
+            records: scope.records.filter { !isPatient($0) } + scope.records.filter(isPatient),
+            delayDays: scope.delayDays)
+    }
+}
+
+extension [ErasureScope.Record] {
+    var ids: [Identifier] { compactMap { Identifier(hex: $0.record) } }
+
+    /// Names the records on standard error, after what is done with them.
+    func announce(_ what: String) {
+        let names = map(\.reference).joined(separator: ", ")
         Output.error(
-            TerminalText.escaped("\(what) \(Counted.text(scope.count, "record")): \(names)") + "\n")
-        // A patient last: by them the others are found, and how long these are kept.
-        let isPatient = { (one: ErasedScope) in one.reference.hasPrefix("Patient/") }
-        return (scope.filter { !isPatient($0) } + scope.filter(isPatient)).map(\.record)
+            TerminalText.escaped("\(what) \(Counted.text(count, "record")): \(names)") + "\n")
     }
 }
 

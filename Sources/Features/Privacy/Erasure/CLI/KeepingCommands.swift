@@ -14,10 +14,10 @@ struct ErasureHoldCommand: AsyncParsableCommand {
 
     func run() async throws {
         try await erasing.server.withClient { client, wallet in
+            let scope = try await choice.scope(client).records
+            scope.announce("holding")
             // The last one is the patient, and with that one all others are held.
-            let records = Array(
-                try await choice.records(client, what: "holding").suffix(
-                    ErasureContractCommand.recordsMax))
+            let records = Array(scope.ids.suffix(ErasureContractCommand.recordsMax))
             let id = try await erasing.submit(
                 .hold(records: records, patients: choice.subject != nil, reason: why.reason),
                 client, wallet)
@@ -45,7 +45,8 @@ struct ErasureRetentionCommand: AsyncParsableCommand {
         discussion: """
             The file has one rule per line: type, country, starting point (change, birth or death) \
             and years. `*` matches any type or country without its own rule, and `#` starts a \
-            comment. The file replaces the member's whole schedule.
+            comment. The file replaces the member's whole schedule. A record that no rule covers \
+            is kept for ten years from its last change.
 
               * * change 10
               imagingstudy de change 30

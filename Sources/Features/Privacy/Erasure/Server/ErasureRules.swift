@@ -36,31 +36,32 @@ package struct ErasureRules: Sendable {
         }
         // What features keep about these records goes with them, whoever wrote it and when.
         let rows = rows.filter { !$0.isPrivate }
-        if ground == .patientAuthored { try requireWrittenByPatient(rows) }
+        if ground == .patientAuthored, let row = try firstOfOtherAuthor(among: rows) {
+            throw NodeError(
+                .conflict, "author: \(row.reference) was not written by its patient alone",
+                hint: "if the patient still wants it erased, use the ground "
+                    + ErasureGround.patientRequest.rawValue)
+        }
         guard ground.waitsForRetention else { return }
         let schedule = try state.retention(of: records.committer.member)
         let place = try state.member(records.committer.member)?.description_p.jurisdiction ?? ""
         for row in rows {
-            guard
-                let rule = Retention.rule(for: row.type.lowercased(), in: place, of: schedule),
-                let trigger = Retention.Trigger(rawValue: rule.trigger)
-            else { continue }
+            let rule =
+                Retention.rule(for: row.type.lowercased(), in: place, of: schedule)
+                ?? Retention.standard
+            guard let trigger = Retention.Trigger(rawValue: rule.trigger) else { continue }
             try await require(row, rule, trigger)
         }
     }
 
-    /// Refuses the ground that a patient wrote the records where anybody else wrote a version.
-    private func requireWrittenByPatient(_ rows: [VersionRow]) throws {
+    /// A record of which anybody but its patient wrote a version; `nil` if there is none.
+    func firstOfOtherAuthor(among rows: [VersionRow]) throws -> VersionRow? {
+        let rows = rows.filter { !$0.isPrivate }
         let subjects = Set(try rows.compactMap { try index.subject(of: $0.record) })
-        for row in rows {
-            for (_, place) in try index.places(of: row.record) {
-                let author = try records.reader.written(place.transaction)?.intent.author
-                guard let author, try isPatient(author, of: subjects) else {
-                    throw NodeError(
-                        .conflict, "author: \(row.reference) was not written by its patient alone",
-                        hint: "if the patient still wants it erased, use the ground "
-                            + ErasureGround.patientRequest.rawValue)
-                }
+        return try rows.first { row in
+            try !index.places(of: row.record).allSatisfy { version in
+                let author = try records.reader.written(version.place.transaction)?.intent.author
+                return try author.map { try isPatient($0, of: subjects) } ?? false
             }
         }
     }
@@ -79,6 +80,7 @@ package struct ErasureRules: Sendable {
         _ row: VersionRow, _ rule: WireRetentionRule, _ trigger: Retention.Trigger
     ) async throws {
         let since = try await since(trigger, row)
+        if since != nil, rule.years == 0 { return }
         let until = since.flatMap { RetentionDate.after($0, years: rule.years) }
         if let until, until <= Int64(clamping: records.clock()) { return }
         let when = until.map { "until \(FHIRTime.day($0))" } ?? "for now"
@@ -86,7 +88,7 @@ package struct ErasureRules: Sendable {
             .conflict,
             "retention: \(row.reference) is kept \(when): \(rule.years) years from \(rule.trigger)",
             hint:
-                "the schedule is on the ledger; grounds exempt from it are listed in "
+                "`cairn erasure retention` sets the schedule; grounds exempt from it are listed in "
                 + "docs/guides/erasure.md"
         )
     }
@@ -130,7 +132,9 @@ package struct ErasureRules: Sendable {
     }
 
     /// Refuses a command of the contract erasure that this node's member may not give.
-    func requireAllowed(_ intent: Intent, isCosigned: Bool, _ reader: RecordReader?) async throws {
+    func requireAllowed(
+        _ intent: Intent, isCosigned: Bool, _ second: SecondSigner, _ reader: RecordReader?
+    ) async throws {
         guard intent.contract == Contracts.Name.erasure.rawValue else { return }
         let command = try Wire.command(WireErasureCommand.self, from: intent.command)
         switch command.command {
@@ -145,6 +149,7 @@ package struct ErasureRules: Sendable {
             guard try !request.reason.isEmpty && mayDecide(intent.author) else { return }
             try await requireErasable(rows, ground: request.ground)
             if !isCosigned { try requireOfficer(intent.author) }
+            try await second.requireRequested(rows, by: intent.author, reader)
             try await requireQueueResolved(rows, reader)
             try await reader?.lookup.noteErasure(of: rows)
         case .decide(let decide) where decide.approved:
@@ -156,6 +161,7 @@ package struct ErasureRules: Sendable {
             try await records.outbox?.requireSent()
             try await requireApprovable(rows, id, ground: erasure.ground)
             if !isCosigned, erasure.standing == .asked { try requireOfficer(intent.author) }
+            if let wait = second.wait(for: erasure, by: intent.author) { throw wait }
             try await requireQueueResolved(rows, reader)
             try await reader?.lookup.noteErasure(of: rows)
         case .hold(let hold): try requireOnLedger(rows(hold.records))

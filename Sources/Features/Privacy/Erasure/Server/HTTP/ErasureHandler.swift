@@ -4,13 +4,19 @@ import CairnKit
 struct ErasureHandler: RouteHandler {
     let context: RouteContext
 
+    var secondSigner: SecondSigner { SecondSigner(records, node.configuration) }
+
     /// Erasures that are open, legal holds, and how long this member keeps its records.
     func erasures() throws -> ErasureList {
         let state = node.engine.state
+        var rules = try state.retention(of: node.identity.member).rules
+        if !rules.contains(where: { $0.type.isEmpty && $0.jurisdiction.isEmpty }) {
+            rules.insert(Retention.standard, at: 0)
+        }
         return ErasureList(
             erasures: try state.openErasures().map { ListedErasure($0, $1) },
             holds: try state.holds().map { LegalHold($0, $1) },
-            retention: try state.retention(of: node.identity.member).rules.map {
+            retention: rules.map {
                 .init(
                     type: $0.type, jurisdiction: $0.jurisdiction, trigger: $0.trigger,
                     years: $0.years)
@@ -34,11 +40,37 @@ struct ErasureHandler: RouteHandler {
         if parameters.value("ground") != nil { try await node.outbox.requireSent() }
         let rows = try await reader.lookup.personalErasureScope(
             try handlers.erasureTarget(parameters))
+        var requests: [Identifier: Digest] = [:]
+        var delayDays: Int?
         if let ground = parameters.value("ground") {
             try await ErasureRules(records).requireErasable(rows, ground: ground)
+            requests = try waitingRequests(within: rows, ground: ground)
+            if requests.isEmpty, secondSigner.delayDays > 0 { delayDays = secondSigner.delayDays }
         }
         return ErasureScope(
-            records: rows.map { .init(record: "\($0.record)", reference: $0.reference) })
+            records: rows.map {
+                .init(
+                    record: "\($0.record)", reference: $0.reference,
+                    request: requests[$0.record]?.description)
+            }, delayDays: delayDays)
+    }
+
+    /// By record. A request that names any other record is left out, lest approving it erase more
+    /// than was meant.
+    private func waitingRequests(within rows: [VersionRow], ground: String) throws
+        -> [Identifier: Digest]
+    {
+        let scope = Set(rows.map(\.record))
+        var requests: [Identifier: Digest] = [:]
+        for id in Set(try scope.compactMap { Digest(try records.state.recordGuard($0).asked) }) {
+            guard let erasure = try records.state.erasure(id), erasure.ground == ground else {
+                continue
+            }
+            let asked = erasure.records.compactMap { Identifier($0) }
+            guard scope.isSuperset(of: asked) else { continue }
+            for record in asked { requests[record] = id }
+        }
+        return requests
     }
 
     func erasureCertificate() async throws -> Response {

@@ -108,8 +108,9 @@ extension ErasureHandler {
                 nil,
                 localized("A request for some of these records is already waiting for a decision."))
         }
-        return SignatureRequest.Command.erasures(
-            of: rows, ground: ErasureGround.patientRequest.rawValue, reason: nil)
+        let isOwnWork = try ErasureRules(records).firstOfOtherAuthor(among: rows) == nil
+        let ground: ErasureGround = isOwnWork ? .patientAuthored : .patientRequest
+        return SignatureRequest.Command.erasures(of: rows, ground: ground.rawValue, reason: nil)
     }
 }
 

@@ -22,10 +22,18 @@ struct ErasureList: Codable, APIDescribed {
 struct ErasureScope: Codable, APIDescribed {
     struct Record: Codable {
         let record, reference: String
+        /// The request that waits for approval, with this ground and only records of this scope.
+        var request: String?
     }
 
     static let schemaName: String? = "ErasureScope"
+    static let fieldDescriptions = [
+        "delayDays": "Present if the erasure must be requested first: the days after which its "
+            + "requester can approve it."
+    ]
+
     let records: [Record]
+    var delayDays: Int?
 }
 
 struct ListedErasure: Codable, APIDescribed {

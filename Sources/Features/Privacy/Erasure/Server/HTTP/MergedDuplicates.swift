@@ -15,18 +15,17 @@ struct MergedDuplicates {
     /// What an approval erases besides the request's records.
     var erasable: [VersionRow] { obstacle == nil ? rows : [] }
 
-    init(besides asked: [VersionRow], ground: String, _ reader: RecordReader, _ node: CairnNode)
-        async throws
-    {
-        let records = node.records
+    init(besides asked: [VersionRow], ground: String, _ reader: RecordReader) async throws {
+        let access = reader.access
+        let records = access.records
         func isUnclaimed(_ row: VersionRow) throws -> Bool {
             try records.state.erasure(of: row.record) == nil
                 && records.state.recordGuard(row.record).asked.isEmpty
         }
-        var linked = try MergedDuplicates.linked(to: asked, node).filter(isUnclaimed)
+        var linked = try MergedDuplicates.linked(to: asked, access).filter(isUnclaimed)
         var survivors: [VersionRow] = []
         for patient in asked where patient.type == "Patient" {
-            guard try !node.access.linkedPatients(of: patient.record).isEmpty else { continue }
+            guard try !access.linkedPatients(of: patient.record).isEmpty else { continue }
             let whole = try await reader.lookup.erasureScope(.subject(patient.fhirID))
             if try !whole.contains(where: isUnclaimed) { survivors.append(patient) }
         }
@@ -57,12 +56,14 @@ struct MergedDuplicates {
     }
 
     /// This member's Patients that are linked to those among some records.
-    private static func linked(to rows: [VersionRow], _ node: CairnNode) throws -> [VersionRow] {
+    private static func linked(to rows: [VersionRow], _ access: AccessControl) throws
+        -> [VersionRow]
+    {
         let found = try Set(
             rows.filter { $0.type == "Patient" }.flatMap {
-                try node.access.linkedPatients(of: $0.record)
+                try access.linkedPatients(of: $0.record)
             }
-            .filter { $0.member == node.identity.member }.map(\.record))
-        return try found.sorted().compactMap { try node.records.index.current(record: $0) }
+            .filter { $0.member == access.member }.map(\.record))
+        return try found.sorted().compactMap { try access.records.index.current(record: $0) }
     }
 }

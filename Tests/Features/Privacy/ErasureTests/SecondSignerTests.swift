@@ -1,0 +1,51 @@
+import CairnKit
+import TestSupport
+import Testing
+
+@testable import NodeTestSupport
+
+/// Erasure under the default settings.
+@Suite(.features) struct SecondSignerTests {
+    private static let delayDays = NodeConfiguration(directory: DataDirectory("")).erasureDelayDays
+
+    /// Whatever the ground and the order of the attempts, a record of this week goes only on a
+    /// ground that retention does not stop, and with a second person or after the delay.
+    @Test func nobodyErasesAloneAndAtOnce() async throws {
+        let configure = { (node: inout NodeConfiguration) in node.erasureDelayDays = Self.delayDays
+        }
+        try await TestNetwork.with(["Clinic"], configure: configure) { network in
+            let clinic = network[0]
+            let officers = [
+                try await clinic.enrol(.privacyOfficer), try await clinic.enrol(.privacyOfficer),
+            ]
+            try await clinic.put("Patient", "ada")
+            for await seeded in Soak.cases(usual: 14, long: 140, pinned: 1) {
+                var random = seeded.random
+                let ground = ErasureGround.allCases[seeded.number % ErasureGround.allCases.count]
+                let record = try await clinic.put(
+                    "Condition", "c\(seeded.number)", #","subject":{"reference":"Patient/ada"}"#)
+                func request(reason: String?) async throws -> Digest {
+                    let command = ErasureContractCommand.request(
+                        records: [record], ground: ground.rawValue, reason: reason)
+                    return try await officers[0].stamp("erasure", command.bytes)
+                }
+                await #expect(throws: (any Error).self, "\(seeded)") {
+                    try await request(reason: "checked")
+                }
+                let id = try await request(reason: nil)
+                let days =
+                    [0, Self.delayDays - 1, Self.delayDays].randomElement(using: &random) ?? 0
+                let approver = Int.random(in: 0...1, using: &random)
+                try await network.pass(days: Int64(days))
+                let approval = ErasureContractCommand.decide(id, approved: true, reason: "checked")
+                _ = try? await officers[approver].stamp("erasure", approval.bytes)
+
+                let isAllowed =
+                    !ground.waitsForRetention && ground != .patientAuthored
+                    && (approver == 1 || days >= Self.delayDays)
+                let isErased = try clinic.node.engine.state.erasure(of: record) != nil
+                #expect(isErased == isAllowed, "\(seeded): \(ground), \(days) days, \(approver)")
+            }
+        }
+    }
+}
