@@ -1,28 +1,29 @@
 import ChainStore
-package import Contracts
+import Contracts
 import Identity
-package import LedgerRuntime
-package import NodeSupport
+import LedgerRuntime
+import NodeSupport
+import RecordStore
 import Vault
 
 /// Rebuilds a stopped node's lost catalogue from the fragments.
-package struct LostCatalogue: Sendable {
+struct LostCatalogue: Sendable {
     private let directory: DataDirectory
     private let contracts: ContractRegistry
     private let peers: FragmentPeers
 
     /// The result of a rebuild.
-    package struct Outcome: Sendable {
+    struct Outcome: Sendable {
         /// Packs that are in the catalogue again.
-        package let packs: Int
+        let packs: Int
         /// Packs with too few fragments left, and why.
-        package let lost: [String]
+        let lost: [String]
         /// Backends that could not be listed, and why. No pack depended on them.
-        package let unlisted: [String]
+        let unlisted: [String]
     }
 
     /// - Parameter peers: the transport to peer storage backends.
-    package init(_ directory: DataDirectory, contracts: ContractRegistry, peers: FragmentPeers) {
+    init(_ directory: DataDirectory, contracts: ContractRegistry, peers: FragmentPeers) {
         self.directory = directory
         self.contracts = contracts
         self.peers = peers
@@ -33,7 +34,7 @@ package struct LostCatalogue: Sendable {
     /// - Throws: `NodeError`: `conflict` while a node holds the folder, and where it has a
     ///   catalogue; `notFound` where there is no network in it; `unavailable` if backends that
     ///   cannot be listed or read may hold missing packs.
-    package func rebuild() async throws -> Outcome {
+    func rebuild() async throws -> Outcome {
         let lock = try directory.lock()
         defer { lock.release() }
         guard FileSystem.exists(directory.genesis) else {
