@@ -30,7 +30,9 @@ package protocol AccountLinkObserver: Sendable {
 extension RecordReader {
     package func requireLinks(of write: PlannedWrite, _ resource: JSONView) throws {
         switch write.sidecar.type {
-        case "Patient", GuardianMark.type: try requireWitness(write, resource)
+        case "Patient", GuardianMark.type:
+            try requireWitness(write, resource)
+            try requireStillAdult(write, resource)
         case "DiagnosticReport", "Observation": try requireAnswer(write, resource)
         default: if write.previous > 0 { try requireAnswer(write, resource) }
         }
@@ -64,11 +66,30 @@ extension RecordReader {
         }
     }
 
-    private func requireSoleSigner() throws {
-        guard
-            !request.caller.holds(.administrator)
-                || ![.practitioner, .nurse].contains(where: request.caller.holds)
+    /// Another date of birth, or none, would give an adult's chart back to her former guardians.
+    private func requireStillAdult(_ write: PlannedWrite, _ resource: JSONView) throws {
+        guard write.previous > 0, write.sidecar.type == "Patient", !isSoleSigner,
+            let subject = write.sidecar.patient
         else { return }
+        let nowMs = Int64(clamping: access.clock())
+        let born = resource["birthDate"]?.string.flatMap(FHIRTime.range)
+        guard born.flatMap({ Guardianship.childhoodEndMs(bornMs: $0.lowMs) }) ?? .max >= nowMs,
+            try records.index.childhoodEndMs(of: subject) ?? .max < nowMs,
+            try !accounts(in: records.index.records(ofSubject: subject, type: GuardianMark.type))
+                .isEmpty
+        else { return }
+        throw NodeError(
+            .forbidden, "this change of the birth date would open an adult's chart to a guardian",
+            hint: "keep the birth date, or ask an administrator who is a clinician to correct it")
+    }
+
+    private var isSoleSigner: Bool {
+        request.caller.holds(.administrator)
+            && [.practitioner, .nurse].contains(where: request.caller.holds)
+    }
+
+    private func requireSoleSigner() throws {
+        guard !isSoleSigner else { return }
         throw NodeError(
             .forbidden,
             "giving an account access to a chart with records takes two members of staff",

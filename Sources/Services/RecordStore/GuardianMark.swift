@@ -142,8 +142,9 @@ extension RecordIndex {
         return found
     }
 
-    /// `nil` if the patient's date of birth is not known. Of a partial date, the first day counts.
-    private func childhoodEndMs(of subject: Identifier) throws -> Int64? {
+    /// The last moment before a patient comes of age; `nil` without a date of birth. Of a partial
+    /// date, the first day counts.
+    package func childhoodEndMs(of subject: Identifier) throws -> Int64? {
         for patient in try records(ofSubject: subject, type: "Patient") {
             for entry in try ask({ try $0.entries(patient.record) })
             where entry.parameter == "birthdate" {

@@ -40,6 +40,11 @@ import Testing
                     #expect((status == 200) == mayRead, "\(ward) after \(passed) days")
                 }
             }
+            let doctor = try await clinic.enrol(.practitioner)
+            for born in ["", #","birthDate":"\#(today)""#] {
+                let younger = #"{"resourceType":"Patient","id":"p0"\#(born)}"#
+                #expect(try await doctor.put("/fhir/Patient/p0", json: younger).status == 403)
+            }
         }
     }
 
