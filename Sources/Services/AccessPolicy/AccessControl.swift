@@ -196,25 +196,33 @@ package final class AccessControl: Sendable {
         // A file's patient is that of the records that reference it.
         question.isAboutNobody = data.subject == nil && data.type != "Binary"
         let decision = Access.decide(question, at: environment, under: rules, steps: steps)
-        guard decision.missing.contains(.relationship), let subject = data.subject else {
-            return decision
-        }
-        if data.share == nil {
-            guard let rule = try treatment(of: subject, by: caller) else { return decision }
-            rules.append(rule)
-        } else {
-            guard caller.member == member, caller.isStaff,
-                try subjects(ofPersonWith: subject).contains(where: {
-                    try treatment(of: $0, by: caller) != nil
-                })
-            else { return decision }
-            // A share that one person requested also serves the patient's treating team.
-            for place in rules.indices where rules[place].kind == .share {
-                rules[place].provision.whom = .people([caller.person])
-            }
-        }
+        guard decision.missing.contains(.relationship),
+            let widened = try self.rules(rules, ifTreating: data, caller)
+        else { return decision }
         question.isTreating = true
-        return Access.decide(question, at: environment, under: rules, steps: steps)
+        return Access.decide(question, at: environment, under: widened, steps: steps)
+    }
+
+    /// The rules for a caller who treats a record's patient at this member; `nil` for any other.
+    private func rules(_ rules: [AccessRule], ifTreating data: AccessedData, _ caller: AccessCaller)
+        throws -> [AccessRule]?
+    {
+        guard let subject = data.subject, caller.member == member, caller.isStaff else {
+            return nil
+        }
+        guard data.share != nil else {
+            return try treatment(of: subject, by: caller).map { rules + [$0] }
+        }
+        guard
+            try subjects(ofPersonWith: subject)
+                .contains(where: { try treatment(of: $0, by: caller) != nil })
+        else { return nil }
+        // A share that one person requested also serves the patient's treating team.
+        return rules.map { rule in
+            var rule = rule
+            if rule.kind == .share { rule.provision.whom = .people([caller.person]) }
+            return rule
+        }
     }
 
     /// All rules about a patient's local records that may apply to a caller.

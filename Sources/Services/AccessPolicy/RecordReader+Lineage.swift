@@ -28,6 +28,7 @@ extension RecordReader {
         of found: FoundRecord, _ operation: AccessOperation, despite own: AccessDecision
     ) throws -> AccessDecision? {
         guard own.isPermitted, try mayFollowSources(found.data) else { return nil }
+        if try quotesSomebodyElse(found) { return .shareOver }
         let isPatient = own.step == .own && found.data.subject.flatMap { request.unseen[$0] } == nil
         if isPatient || own.step == .emergency || own.step == .duty { return nil }
         var reader = withoutRoleLimits()
@@ -60,5 +61,16 @@ extension RecordReader {
             }
         }
         return nil
+    }
+
+    /// Whether an alert quotes a record that is no longer this person's, as after a wrong merge.
+    private func quotesSomebodyElse(_ found: FoundRecord) throws -> Bool {
+        guard found.row.type == "DetectedIssue", found.data.share == nil,
+            let subject = found.data.subject
+        else { return false }
+        let others = Set(
+            try records.index.lineage.sources(of: found.row).compactMap { $0.found?.data.subject }
+        ).subtracting([subject])
+        return try !others.isEmpty && !others.isSubset(of: access.subjects(ofPersonWith: subject))
     }
 }

@@ -100,18 +100,26 @@ extension OneReadingTests {
         #expect(try await readers(of: "stranger") == [false, true, false])
     }
 
+    /// An alert about a stranger's allergy leaves her chart with the stranger.
+    func expectAlertsToFollow(_ stage: TwinStage) async throws {
+        for id in ["lea", "leah"] { try await stage.hospital.put("Patient", id) }
+        try await stage.hospital.put(
+            "AllergyIntolerance", "leahs",
+            #","patient":{"reference":"Patient/leah"},"code":{"text":"Penicillin"}"#)
+        try await stage.decide("merge", "leah", "lea")
+        #expect(
+            try await stage.prescribe("leas", "Amoxicillin 500 mg", for: "lea").contains("Severe"))
+        #expect(try await stage.doctor.find("DetectedIssue?patient=lea").count == 1)
+        try await stage.decide("unlink", "leah", "lea")
+        #expect(try await stage.doctor.find("DetectedIssue?patient=lea").isEmpty)
+    }
+
     /// A death that another of her Patients records counts everywhere, and ends nothing for good.
     func expectDeathToFollow(_ stage: TwinStage) async throws {
         let twin = stage[.none]
         // The check takes the markers for one substance, to which she is allergic.
         let order = "paracetamol"
-        let written = try await stage.doctor.put(
-            "/fhir/MedicationRequest/\(order)",
-            json: #"{"resourceType":"MedicationRequest","id":"\#(order)","status":"active","#
-                + #""intent":"order","subject":{"reference":"Patient/\#(twin.id)"},"#
-                + #""medicationCodeableConcept":{"text":"Paracetamol 500 mg"},"#
-                + #""dispenseRequest":{"quantity":{"value":30}}}"#)
-        try #require(written.status == 201, "\(written.text)")
+        try await stage.prescribe(order, "Paracetamol 500 mg", for: twin.id)
         func state(_ route: String = "status") async throws -> String? {
             try await stage.doctor.post(
                 "/api/v1/prescriptions/\(route)", json: #"{"prescription":"\#(order)"}"#
@@ -135,6 +143,8 @@ extension OneReadingTests {
         try await stage.decide("merge", "namesake", twin.id)
         let linked = try await deadPages()
         #expect(try await state() == "on-hold")
+        #expect(
+            try await stage.prescribe("late", "Omeprazole 20 mg", for: twin.id).contains("died"))
         try await stage.decide("unlink", "namesake", twin.id)
         #expect(try await deadPages() == living)
         #expect(try await state() == "active")
@@ -143,6 +153,23 @@ extension OneReadingTests {
         let own = try await deadPages()
         #expect(own.count > living.count + 1)
         #expect(Set(own).subtracting(linked) == [])
+    }
+}
+
+extension TwinStage {
+    /// Writes a prescription through FHIR; gives the warnings.
+    @discardableResult
+    fileprivate func prescribe(_ id: String, _ medicine: String, for patient: String) async throws
+        -> String
+    {
+        let written = try await doctor.put(
+            "/fhir/MedicationRequest/\(id)",
+            json: #"{"resourceType":"MedicationRequest","id":"\#(id)","status":"active","#
+                + #""intent":"order","subject":{"reference":"Patient/\#(patient)"},"#
+                + #""medicationCodeableConcept":{"text":"\#(medicine)"},"#
+                + #""dispenseRequest":{"quantity":{"value":30}}}"#)
+        try #require(written.status == 201, "\(written.text)")
+        return written.header("warning") ?? ""
     }
 }
 

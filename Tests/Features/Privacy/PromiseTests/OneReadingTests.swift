@@ -78,6 +78,7 @@ import Testing
                 try await expectSharesToFollow(stage)
                 try await expectCountsToKnowOfDeath(stage, researcher)
                 try await compareExtract(stage, researcher)
+                try await expectAlertsToFollow(stage)
                 try await expectDeathToFollow(stage)
                 try await expectNothingToOutlastAMerge(stage)
             }

@@ -44,8 +44,7 @@ struct CareReader: RouteHandler {
     }
 
     func patientName(_ record: CareRecord) async throws -> String {
-        guard let named = try await patient(of: record) else { return "Patient not available" }
-        let patient = try await named.isReplaced ? localPatient(for: named) ?? named : named
+        guard let patient = try await patient(of: record) else { return "Patient not available" }
         return patient.isDeceased ? "\(patient.name) (\(localized("deceased")))" : patient.name
     }
 
@@ -66,8 +65,12 @@ struct CareReader: RouteHandler {
         }
     }
 
+    /// The Patient that a record names, or the one into which that was merged.
     func patient(of record: CareRecord) async throws -> CareRecord? {
-        try await resolve(record.patientID.map { "Patient/\($0)" })
+        guard let named = try await resolve(record.patientID.map { "Patient/\($0)" }) else {
+            return nil
+        }
+        return try await named.isReplaced ? localPatient(for: named) ?? named : named
     }
 
     func search(

@@ -13,10 +13,7 @@ struct Letters: CareHandler {
             try care.staff.memberName(record.stored.sidecar.origin?.custodian ?? caller.member)
             ?? ""
         let letterhead = try record.isCopy ? [] : handlers.letterhead()
-        var named = try await care.patient(of: record)
-        if let merged = named, merged.isReplaced {
-            named = try await care.localPatient(for: merged) ?? merged
-        }
+        let named = try await care.patient(of: record)
         let patient = named?.nameAndBirth
         let void = record.reading.mistake ?? record.reading.ending(nowMs: nowMs)
         return { html in

@@ -1,7 +1,8 @@
 import CairnKit
 
 /// Picks the most recent records of each code. Records that share a coding, directly or through
-/// others, have the same code; those without any are grouped by their text.
+/// others, have the same code, as do a test's LOINC codes for mass and for moles. Those without any
+/// coding are grouped by their text.
 struct LatestByCode {
     private struct Item {
         let row: VersionRow
@@ -21,7 +22,13 @@ struct LatestByCode {
         let codings = record.resource.codings("code").filter { $0.code != nil }
         let codes: [[String?]] =
             codings.isEmpty
-            ? [[record.resource["code"]?["text"]?.string]] : codings.map { [$0.system, $0.code] }
+            ? [[record.resource["code"]?["text"]?.string]]
+            : codings.map { coding in
+                let isLOINC = coding.system == "http://loinc.org"
+                return [
+                    coding.system, coding.code.map { isLOINC ? Units.equivalents(of: $0)[0] : $0 },
+                ]
+            }
         for code in codes {
             let key = [record.row.type, subject] + code
             let first = root(firstByCode[key, default: index])

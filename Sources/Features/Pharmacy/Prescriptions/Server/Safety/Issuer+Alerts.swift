@@ -7,6 +7,8 @@ import Sharing
 extension Issuer {
     private static let unchecked = WriteWarning(
         "The record is stored, but its safety check failed. Check it yourself.")
+    private static let forTheDead = WriteWarning(
+        "The patient is recorded as having died. This prescription is not dispensed or given.")
 
     func check(written orders: [VersionRow], _ writer: RecordReader) async -> [Identifier:
         [WriteWarning]]
@@ -20,11 +22,12 @@ extension Issuer {
                     continue
                 }
                 guard try isActive(row), let source = try await source(row.record),
-                    source.isActive,
+                    source.isActive || source.isDeceased,
                     MedicationState(source.order.json, nowMs: Int64(clamping: ledger.nowMs))
                         .isCurrent
                 else { continue }
-                let found = try await check(source, writer, &checks)
+                let found =
+                    try await source.isDeceased ? [Self.forTheDead] : check(source, writer, &checks)
                 if !found.isEmpty { warnings[row.record] = found }
             } catch {
                 FailureLog.note("checking a prescription", error)

@@ -66,9 +66,11 @@ struct ShareHandler: RouteHandler {
         }
         let prepared = try node.sharing.sender.prepare(
             subject: subject, records: names, for: requester)
+        let patients = try [patient] + records.index.merged(with: patient).map(\.row)
         return StoredShareTerms(
             handles: prepared.handles.map(\.description), terms: "\(prepared.terms)",
             subject: prepared.reference,
-            records: names.isEmpty ? try lookup.count(ofPatient: patient) : prepared.count)
+            records: names.isEmpty
+                ? try patients.map(lookup.count(ofPatient:)).reduce(0, +) : prepared.count)
     }
 }
