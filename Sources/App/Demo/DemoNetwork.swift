@@ -111,6 +111,8 @@ final class DemoNetwork {
         var arguments = [
             "serve", "--data", layout.data(member), "--listen", layout.address(member),
             "--member", member.name,
+            // Its patients are fictional, and nobody who tries it would wait for a week.
+            "--erasure-delay", "0",
         ]
         arguments += layout.peerAddress(member).map { ["--peer-listen", $0] } ?? []
         if member == layout.founder, let port = layout.connectorPorts?.dicom {

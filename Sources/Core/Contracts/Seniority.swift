@@ -15,6 +15,11 @@ package enum Seniority {
         return min(sinceMs, .max - Recovery.delayMs) + Recovery.delayMs
     }
 
+    /// When somebody was enrolled, in ms since 1970; 0 if that was before it was recorded.
+    package static func enrolledMs(_ person: Identifier, _ state: StateOverlay) throws -> UInt64 {
+        try time(enrolledKey(person), state)
+    }
+
     /// Runs a command of any version, and records if it enrols somebody or makes them staff.
     static func recording(
         _ command: WirePeopleCommand, atMs: UInt64, _ state: inout StateOverlay,

@@ -125,7 +125,7 @@ package struct ErasureResolver: Sendable {
         guard changed.isEmpty else {
             let names = Set(changed.map(\.reference)).sorted().joined(separator: ", ")
             throw NodeError(
-                .conflict, "changed: since the erasure was requested, others wrote \(names)",
+                .conflict, "changed: since the erasure was requested, somebody wrote \(names)",
                 hint: "review the changes, refuse this request, and request the erasure again")
         }
     }

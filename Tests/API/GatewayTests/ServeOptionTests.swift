@@ -38,7 +38,7 @@ struct ServeOptionTests {
                 "--\(flag) is missing from OptionSetting.all")
             let isNumber =
                 flag.hasPrefix("anchor-") && flag != "anchor-rpc" || flag.hasSuffix("-days")
-                || flag == "backup-keep"
+                || ["backup-keep", "erasure-delay"].contains(flag)
             func value(_ number: Int) -> Any {
                 if isFlag { return number == 1 }
                 if isNumber { return number }

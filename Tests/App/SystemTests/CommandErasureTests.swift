@@ -7,7 +7,7 @@ struct CommandErasureTests {
     private static let passphrase = ["CAIRN_PASSPHRASE": "a long passphrase"]
 
     @Test func erasureCertificateVerifiesOffline() async throws {
-        let bench = try await ErasureBench.start("erase", delayDays: 7)
+        let bench = try await ErasureBench.start("erase")
         let ids = try await bench.patients(["Okafor", "Lindqvist"])
         let path = bench.folder.path + "/okafor.cert"
         let erase = ["erase", "--subject", ids[0], "--ground", "unlawful", "--out", path]
@@ -22,16 +22,7 @@ struct CommandErasureTests {
         let lifted = try await bench.server.run(["erasure", "lift", id, "--reason", "over"])
         #expect(lifted.exit == 0, "\(lifted)")
 
-        for words in ["nothing was erased yet", "your own request"] {
-            let alone = try await bench.server.run(erase)
-            #expect(alone.exit == 3 && alone.stderr.contains(words), "\(alone)")
-        }
-        let second = bench.folder.path + "/second.wallet"
-        _ = try await bench.server.run(["wallet", "new", "--out", second])
-        let enrolled = try await bench.server.run(
-            ["person", "enrol", "--wallet-public", second, "--role", "privacy-officer"])
-        try #require(enrolled.exit == 0, "\(enrolled)")
-        let erased = try await bench.server.run(erase + ["--wallet", second])
+        let erased = try await bench.server.run(erase)
         #expect(erased.exit == 0, "\(erased)")
         let named = "erasing 1 record: Patient/\(ids[0])"
         #expect(erased.stderr.split(separator: "\n").first == named[...], "\(erased)")
@@ -54,6 +45,23 @@ struct CommandErasureTests {
         #expect(silent.exit == 1 && silent.stdout.contains("undetermined"), "\(silent)")
         let verified = try await CairnBinary.run(["verify", "--data", bench.data])
         #expect(verified.exit == 0, "\(verified)")
+    }
+
+    @Test func theFirstRunRequestsAndALaterOneApproves() async throws {
+        let bench = try await ErasureBench.start("erase-twice", delayDays: 7)
+        let patient = "Patient/\(try await bench.patients(["Okafor"])[0])"
+        let erase = [
+            "erase", patient, "--ground", "unlawful", "--out", bench.folder.path + "/cert",
+        ]
+        for words in ["nothing was erased yet", "your own request"] {
+            let alone = try await bench.server.run(erase)
+            #expect(alone.exit == 3 && alone.stderr.contains(words), "\(alone)")
+        }
+        #expect(try await bench.server.stop().exit == 0)
+        let undelayed = try await RunningServer.start(bench.data)
+        let erased = try await undelayed.run(erase)
+        #expect(erased.exit == 0, "\(erased)")
+        #expect(try await undelayed.client().get("/fhir/" + patient).status == 410)
     }
 
     /// The wrong patient's records would be gone for good.

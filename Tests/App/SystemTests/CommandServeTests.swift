@@ -7,7 +7,8 @@ struct CommandServeTests {
         _ data: String, listen: String = "127.0.0.1:0"
     ) async throws -> CommandResult {
         try await CairnBinary.run(
-            ["serve", "--data", data, "--listen", listen], timeoutSeconds: 20)
+            ["serve", "--data", data, "--listen", listen, "--public-url", "https://a.example"],
+            timeoutSeconds: 20)
     }
 
     private func expect(

@@ -32,6 +32,19 @@ import Testing
                 records: [held], patients: true, reason: "lawsuit")
             try await officer.stamp("erasure", hold.bytes)
 
+            let dee = try await hospital.enrolPatient("dee")
+            try await network.pass(days: 7)
+            let early = try await dee.sign(
+                try await dee.post("/patients/dee/erasure", form: ["understood": "yes"]))
+            let late = try await hospital.put("Patient", "eve", Self.merged("Eve", into: "dee"))
+            let page = try await officer.page("/erasures/\(try #require(early.first))")
+            #expect(page.contains("Not included") && page.contains("after the request"), "\(page)")
+            let alone = ErasureContractCommand.request(
+                records: [late], ground: "patient-request", reason: "checked")
+            await #expect(throws: (any Error).self) {
+                try await officer.stamp("erasure", alone.bytes)
+            }
+
             for (patient, id, words, commands) in [
                 (
                     ada, "ada", ["Merged duplicate", "Quil", "Qill", "Condition (1), Patient (2)"],
@@ -53,7 +66,7 @@ import Testing
                 }
             }
             let left = try await hospital.administrator.find("Patient").compactMap { $0.at("id") }
-            #expect(left.sorted() == ["ben-old", "cy"])
+            #expect(left.sorted() == ["ben-old", "cy", "dee"])
             #expect(try await hospital.administrator.find("Condition").isEmpty)
         }
     }

@@ -9,7 +9,7 @@ import Testing
     private static let delayDays = NodeConfiguration(directory: DataDirectory("")).erasureDelayDays
 
     /// Whatever the ground and the order of the attempts, a record of this week goes only on a
-    /// ground that retention does not stop, and with a second person or after the delay.
+    /// ground that retention does not stop, and with an established colleague or after the delay.
     @Test func nobodyErasesAloneAndAtOnce() async throws {
         let configure = { (node: inout NodeConfiguration) in node.erasureDelayDays = Self.delayDays
         }
@@ -18,8 +18,9 @@ import Testing
             let officers = [
                 try await clinic.enrol(.privacyOfficer), try await clinic.enrol(.privacyOfficer),
             ]
+            try await network.pass(days: Int64(Self.delayDays))
             try await clinic.put("Patient", "ada")
-            for await seeded in Soak.cases(usual: 14, long: 140, pinned: 1) {
+            for await seeded in Soak.cases(usual: 21, long: 210, pinned: 1) {
                 var random = seeded.random
                 let ground = ErasureGround.allCases[seeded.number % ErasureGround.allCases.count]
                 let record = try await clinic.put(
@@ -35,10 +36,11 @@ import Testing
                 let id = try await request(reason: nil)
                 let days =
                     [0, Self.delayDays - 1, Self.delayDays].randomElement(using: &random) ?? 0
-                let approver = Int.random(in: 0...1, using: &random)
+                let approver = Int.random(in: 0...2, using: &random)
+                let newcomer = try await clinic.enrol(.privacyOfficer)
                 try await network.pass(days: Int64(days))
                 let approval = ErasureContractCommand.decide(id, approved: true, reason: "checked")
-                _ = try? await officers[approver].stamp("erasure", approval.bytes)
+                _ = try? await (officers + [newcomer])[approver].stamp("erasure", approval.bytes)
 
                 let isAllowed =
                     !ground.waitsForRetention && ground != .patientAuthored

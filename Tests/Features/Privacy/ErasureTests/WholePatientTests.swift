@@ -160,7 +160,7 @@ import struct LedgerCore.Digest
     private func expectOnlyTheClinicIsTold(_ id: Digest, _ stage: Stage) async throws {
         try await stage.clinicOfficer.wait("/api/v1/inbox", for: "erased-elsewhere", "\(id)")
         let page = try await stage.clinicOfficer.get("/erasures/\(id)")
-        #expect(page.shows("Hospital erased", "cairn erase --subject reed"), "\(page.text)")
+        #expect(page.shows("Hospital erased", "Patient/reed is kept until"), "\(page.text)")
         #expect(!page.shows("Linden") && !page.shows("Patient/old"))
         #expect(try await !stage.pharmacyOfficer.page("/api/v1/inbox").contains("erased-elsewhere"))
         #expect(try await stage.pharmacyOfficer.get("/erasures/\(id)").status == 404)

@@ -25,6 +25,7 @@ extension Subscriptions {
             + (hasContent ? "with content" : "without content")
         if !isOwn, hasContent || !isOfOne, !roles.contains(.privacyOfficer) {
             receiver.terms = .sha256(Array(kept.id) + Array((kept.endpoint + receiver.detail).utf8))
+            receiver.detail += " (Subscription/\(Hex.encode(kept.id)))"
         }
         return receiver
     }

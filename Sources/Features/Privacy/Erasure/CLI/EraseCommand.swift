@@ -87,7 +87,7 @@ struct EraseCommand: AsyncParsableCommand {
         guard let days = scope.delayDays else { return }
         throw CommandFailure(
             .refused, "not-erased", "nothing was erased yet, because the request needs approval",
-            hint: "another privacy officer can run the same command now, and you in "
+            hint: "another privacy officer approves it with the same command, or you can in "
                 + Counted.text(days, "day"))
     }
 

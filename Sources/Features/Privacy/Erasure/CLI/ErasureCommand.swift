@@ -128,7 +128,8 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
         guard failure.exit == .server else { return failure }
         let command = "cairn erasure certificate \(id) --out \(TerminalText.argument(out))"
         return CommandFailure(
-            failure.exit, failure.code, failure.message,
+            failure.exit, failure.code,
+            "the erasure goes ahead, but it has no certificate yet: \(failure.message)",
             hint: "\(failure.hint); then fetch the certificate with `\(command)`")
     }
 }

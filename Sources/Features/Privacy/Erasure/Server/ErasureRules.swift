@@ -161,7 +161,7 @@ package struct ErasureRules: Sendable {
             try await records.outbox?.requireSent()
             try await requireApprovable(rows, id, ground: erasure.ground)
             if !isCosigned, erasure.standing == .asked { try requireOfficer(intent.author) }
-            if let wait = second.wait(for: erasure, by: intent.author) { throw wait }
+            try second.requireApprover(intent.author, of: erasure)
             try await requireQueueResolved(rows, reader)
             try await reader?.lookup.noteErasure(of: rows)
         case .hold(let hold): try requireOnLedger(rows(hold.records))

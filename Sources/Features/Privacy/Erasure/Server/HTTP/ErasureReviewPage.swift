@@ -15,7 +15,7 @@ extension ErasureHandler {
         let decides = Self.decides(caller, erasure)
         let shown = decides ? rows : []
         let duplicates = try await MergedDuplicates(
-            besides: shown, ground: erasure.ground, try reader)
+            besides: shown, of: id, ground: erasure.ground, try reader)
         let facts = try await facts(id, erasure, shown, duplicates)
         if decides {
             return try await decide(id, erasure, rows, duplicates.erasable, facts)
@@ -178,7 +178,7 @@ extension ErasureHandler {
         var obstacle: String?
         do {
             try await ErasureRules(records).requireApprovable(rows, id, ground: erasure.ground)
-            if let wait = secondSigner.wait(for: erasure, by: try caller.person) { throw wait }
+            try secondSigner.requireApprover(caller.person, of: erasure)
         } catch let error as NodeError where error.code == .conflict {
             obstacle = Self.words(error)
         }

@@ -15,7 +15,9 @@ struct MergedDuplicates {
     /// What an approval erases besides the request's records.
     var erasable: [VersionRow] { obstacle == nil ? rows : [] }
 
-    init(besides asked: [VersionRow], ground: String, _ reader: RecordReader) async throws {
+    init(besides asked: [VersionRow], of request: Digest, ground: String, _ reader: RecordReader)
+        async throws
+    {
         let access = reader.access
         let records = access.records
         func isUnclaimed(_ row: VersionRow) throws -> Bool {
@@ -49,9 +51,25 @@ struct MergedDuplicates {
         found.formUnion(try await records.erasure.files(of: asked + found))
         rows = try found.filter(isUnclaimed).sorted { $0.record < $1.record }
         do {
+            try requireUnchanged(since: request, records)
             try await ErasureRules(records).requireErasable(rows, ground: ground)
         } catch let error as NodeError where error.code == .conflict {
             obstacle = error
+        }
+    }
+
+    /// A merge after the request would bring in records whose erasure nobody else has asked for.
+    private func requireUnchanged(since request: Digest, _ records: Records) throws {
+        guard let height = try records.state.store.transaction(request)?.height else { return }
+        for row in rows where !row.isPrivate {
+            guard
+                try records.index.places(of: row.record).contains(where: {
+                    $0.place.height > height
+                })
+            else { continue }
+            throw NodeError(
+                .conflict, "changed: \(row.reference) was merged or written after the request",
+                hint: "review the changes, refuse this request, and request the erasure again")
         }
     }
 
