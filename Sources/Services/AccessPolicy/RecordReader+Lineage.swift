@@ -3,6 +3,7 @@ import Contracts
 import LedgerCore
 import LedgerRuntime
 import RecordStore
+import SearchIndex
 
 /// A derived record is readable only by those who may read its sources.
 extension RecordReader {
@@ -63,7 +64,8 @@ extension RecordReader {
         return nil
     }
 
-    /// Whether an alert quotes a record that is no longer this person's, as after a wrong merge.
+    /// Whether one of Cairn's own alerts quotes a record that is no longer this person's, as after
+    /// a wrong merge. A client's may name another patient's on purpose.
     private func quotesSomebodyElse(_ found: FoundRecord) throws -> Bool {
         guard found.row.type == "DetectedIssue", found.data.share == nil,
             let subject = found.data.subject
@@ -71,6 +73,13 @@ extension RecordReader {
         let others = Set(
             try records.index.lineage.sources(of: found.row).compactMap { $0.found?.data.subject }
         ).subtracting([subject])
-        return try !others.isEmpty && !others.isSubset(of: access.subjects(ofPersonWith: subject))
+        guard !others.isEmpty, try !others.isSubset(of: access.subjects(ofPersonWith: subject))
+        else { return false }
+        return try records.index.ask { try $0.entries(found.row.record) }.contains { entry in
+            guard entry.parameter == "identifier", case .token(let system?, _) = entry.value else {
+                return false
+            }
+            return [AlertMark.raised, AlertMark.overridden].contains(system)
+        }
     }
 }

@@ -141,6 +141,12 @@ import Testing
             let found = try await server.invoke("Observation/$lastn?\(query)")
             #expect(found.entryIDs == expected, "\(query)")
         }
+        for (code, year) in [("2160-0", 2020), ("14682-9", 2021)] {
+            let creatinine = Self.observation(code, [code], "\(year)")
+                .replacing("urn:lab", with: "http://loinc.org").replacing("/ann", with: "/cy")
+            _ = try await server.send("PUT", "/fhir/Observation/\(code)", json: creatinine)
+        }
+        #expect(try await server.invoke("Observation/$lastn?patient=cy").entryIDs == ["14682-9"])
     }
 
     /// Expects a valid document; gives the resources of its sections by their titles.

@@ -60,7 +60,7 @@ struct ReplacedPatientTests {
         let opened = try await clinic.node.access.emergencies.breakGlass(
             wanted, reason: "unconscious", at: hospital.member,
             by: AccessRequest(clinic.caller, purpose: .etreat, workstation: ""))
-        #expect(opened.patients == ["Patient/\(kept)"])
+        #expect(opened.patients == ["Patient/\(kept)", "Patient/\(old)"])
         #expect(try await nodes.stopAndVerify() == [])
     }
 }

@@ -16,6 +16,11 @@ package enum ReplacedMark {
             }
     }
 
+    /// A copy names no survivor, since only its custodian's rules follow that merge.
+    static func entries(ofCopy resource: JSONView) -> [SearchEntry] {
+        entries(of: resource).filter { $0.parameter == parameter }
+    }
+
     package static func isIn(_ entries: [SearchEntry]) -> Bool {
         entries.contains { $0.parameter == parameter }
     }

@@ -80,7 +80,7 @@ package struct IndexedVersion: Sendable {
             LeavingMark.entries(of: served) + HolderMark.entries(of: served)
             + ReplacedMark.entries(of: served)
         let marks =
-            sidecar.origin.map { [CopyMark.entry($0)] }
+            sidecar.origin.map { [CopyMark.entry($0)] + ReplacedMark.entries(ofCopy: served) }
             ?? TreatmentMark.entries(of: served, about: patient, writtenMs: row.lastUpdatedMs)
             + GuardianMark.entries(of: served, about: patient)
             + people

@@ -33,7 +33,7 @@ import Testing
             try await officer.stamp("erasure", hold.bytes)
 
             let dee = try await hospital.enrolPatient("dee")
-            try await network.pass(days: 7)
+            try await network.pass(days: 8)
             let early = try await dee.sign(
                 try await dee.post("/patients/dee/erasure", form: ["understood": "yes"]))
             let late = try await hospital.put("Patient", "eve", Self.merged("Eve", into: "dee"))

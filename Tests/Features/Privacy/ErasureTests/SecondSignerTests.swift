@@ -18,7 +18,7 @@ import Testing
             let officers = [
                 try await clinic.enrol(.privacyOfficer), try await clinic.enrol(.privacyOfficer),
             ]
-            try await network.pass(days: Int64(Self.delayDays))
+            try await network.pass(days: Int64(Self.delayDays) + 1)
             try await clinic.put("Patient", "ada")
             for await seeded in Soak.cases(usual: 21, long: 210, pinned: 1) {
                 var random = seeded.random
@@ -35,7 +35,7 @@ import Testing
                 }
                 let id = try await request(reason: nil)
                 let days =
-                    [0, Self.delayDays - 1, Self.delayDays].randomElement(using: &random) ?? 0
+                    [0, Self.delayDays - 1, Self.delayDays + 1].randomElement(using: &random) ?? 0
                 let approver = Int.random(in: 0...2, using: &random)
                 let newcomer = try await clinic.enrol(.privacyOfficer)
                 try await network.pass(days: Int64(days))

@@ -206,8 +206,10 @@ extension BreakGlassService {
         // Somebody may have registered the patient here just now, so a member that was asked by
         // name comes before this one.
         let preferred = first.custodian ?? identity.member
+        let survivors = Set(inUse.values.joined().map(\.record))
         let ranked = try opened.map { row in
-            (row, rank: try chosen.contains(row.record) ? 0 : keeper(of: row) == preferred ? 1 : 2)
+            let place = try chosen.contains(row.record) ? 0 : keeper(of: row) == preferred ? 1 : 2
+            return (row, rank: (place, survivors.contains(row.record) ? 0 : 1))
         }
         let undecided = inUse.filter { $0.value.count > 1 }.sorted { $0.key < $1.key }
             .flatMap(\.value).filter { !chosen.contains($0.record) }
