@@ -17,6 +17,7 @@ import Testing
             try await feed.repeats()
             try await feed.ties()
             try await feed.numbers()
+            try await feed.undoneMerge()
             try await feed.labels()
             try await feed.hiddenItem()
             try await feed.unmatchedItem()
@@ -161,6 +162,26 @@ private final class Sender {
         }
         try await check(
             [merge, "3 ADT^A31\(pid("B")) @11=^^Leeds"], "Patient address.city", "Leeds")
+    }
+
+    /// However often the sender has merged two people, staff's unlinking separates them for good.
+    func undoneMerge() async throws {
+        let merges = [3, 4].map { "\($0)\($0) ADT^A40; MRG|B#^^^HIS" }
+        let registrations = ["11 ADT^A28" + pid(), "22 ADT^A28" + pid("B", "Doe^Jo")]
+        try await check(registrations + merges, "Patient name.family", "Roe")
+        let survivor = try #require(try await own("Patient").first)
+        let duplicate = try #require(
+            survivor.at("link.other.reference")?.split(separator: "/").last)
+        let unlinked = try await doctor.post(
+            "/api/v1/patient-links",
+            json:
+                #"{"action":"unlink","patient":"\#(duplicate)","other":"\#(survivor.at("id") ?? "")"}"#
+        )
+        try #require(unlinked.status < 300, "\(unlinked.text)")
+        for message in merges + ["55 ADT^A40; MRG|B#^^^HIS"] { try await send(message) }
+        let holders = try await doctor.find("Patient?identifier=B\(patient)")
+        #expect(holders.map { $0.at("name.family") } == ["Doe"] && holders[0]["link"] == nil)
+        #expect(try await own("Task").count { $0.at("status") == "on-hold" } == 1)
     }
 
     func labels() async throws {

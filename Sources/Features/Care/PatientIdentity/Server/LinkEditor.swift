@@ -31,6 +31,12 @@ package struct LinkEditor {
         try await perform(.merge, duplicate, survivor)
     }
 
+    /// Whether staff have decided that two Patients, by their records, are two people.
+    package func keepsApart(_ one: Identifier, from other: Identifier) throws -> Bool {
+        try reader.access.links.neighbourhood(of: [one, other])
+            .decisions[PatientPair(one, other)]?.isSame == false
+    }
+
     /// - Throws: `NodeError.conflict` where another decision says the opposite.
     func perform(_ action: LinkAction, _ id: String, _ otherID: String) async throws {
         // Decisions are serialized, so that each is checked against all earlier ones.

@@ -43,6 +43,15 @@ extension FeedMessage {
         guard !merged.contains([]) else { throw Unmappable("MRG-1 has only a placeholder.") }
         for identifiers in merged {
             let prior = try PatientResolver(step.reader).patient(withAnyOf: identifiers)
+            if let prior, let survivor = context.existing,
+                try LinkEditor(reader: step.reader).keepsApart(prior.record, from: survivor.record)
+            {
+                step.followUp(
+                    "apart \(prior.reference)",
+                    "the sender merges \(prior.reference) into this patient, but staff have unlinked "
+                        + "the two; merge them yourself if they are one person")
+                continue
+            }
             let former = identifiers.filter {
                 !elements.identifiers.contains(where: $0.isSameNumber)
             }
@@ -62,11 +71,22 @@ extension FeedMessage {
                 early.content["identifier"] = .array(former)
                 early[latest: Self.mergedEvent] = source.time
             } else {
-                record.retire(former)
+                record.retire(try await numbers(former, notOfDuplicatesOf: record, step))
             }
         }
         record.settleNumbers()
         return record
+    }
+
+    /// A merged duplicate keeps its numbers to itself, so that they leave with it if it is unlinked.
+    private func numbers(
+        _ numbers: [JSONValue], notOfDuplicatesOf survivor: ReconciledRecord, _ step: Reconciliation
+    ) async throws -> [JSONValue] {
+        guard step.subjects.count > 1, !numbers.isEmpty else { return numbers }
+        let values = numbers.compactMap { $0["value"]?.string }
+        let taken = try await step.find("Patient", identifiers: values)
+            .filter { $0.reference != survivor.reference }.flatMap(\.content.identifiers)
+        return numbers.filter { !taken.contains(where: $0.isSameNumber) }
     }
 
     private func askAbout(_ duplicate: ReconciledRecord, _ step: Reconciliation) {
@@ -109,14 +129,15 @@ extension FeedMessage {
 
     /// Merges the Patients that MRG segments name into the one of the message. It can be repeated.
     func merge(into survivor: String, as reader: RecordReader) async throws {
-        for identifiers in merged {
-            guard let prior = try PatientResolver(reader).patient(withAnyOf: identifiers),
-                prior.fhirID != survivor
-            else { continue }
-            try await LinkEditor(reader: reader).merge(patient: prior.fhirID, into: survivor)
-        }
         guard let row = try reader.records.index.current(type: "Patient", fhirID: survivor) else {
             return
+        }
+        let editor = LinkEditor(reader: reader)
+        for identifiers in merged {
+            guard let prior = try PatientResolver(reader).patient(withAnyOf: identifiers),
+                prior.fhirID != survivor, try !editor.keepsApart(prior.record, from: row.record)
+            else { continue }
+            try await editor.merge(patient: prior.fhirID, into: survivor)
         }
         let finder = try RecordFinder(row, reader, zone)
         let duplicates = Array(finder.step.subjects.dropFirst())
