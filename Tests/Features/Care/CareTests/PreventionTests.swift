@@ -110,6 +110,7 @@ import Testing
             for (id, status, time) in [
                 ("done", "final", moment()), ("old", "final", "2020"),
                 ("void", "entered-in-error", moment()), ("dead", "final", "2020"),
+                ("ifcc", "final", moment()),
             ] {
                 let subject = #","subject":{"reference":"Patient/\#(id)"}"#
                 try await clinic.site.put("Patient", id, #","deceasedBoolean":\#(id == "dead")"#)
@@ -119,7 +120,8 @@ import Testing
                 try await clinic.site.put(
                     "Observation", id,
                     subject + #","status":"\#(status)","effectiveDateTime":"\#(time)","#
-                        + #""code":{"coding":[{"code":"4548-4"}]}"#)
+                        + #""code":{"coding":[{"code":"\#(id == "ifcc" ? "59261-8" : "4548-4")"}]}"#
+                )
             }
             var form = ["name": "Diabetes", "with": "diabetes", "without": "HbA1c", "months": "6"]
             #expect(

@@ -28,11 +28,12 @@ struct RecallPage: CareHandler {
         }
         let words = try value(of: texts[0], after: RecallLists.diagnosisSearch)
         let group = try words.flatMap { try DiagnosisGroup($0, node.terms) }
+        let code = try value(of: texts[1], after: RecallLists.testSearch)
+        let others = code.map { code in Units.equivalents(of: code).filter { $0 != code } } ?? []
+        let done = ([texts[1]] + others).joined(separator: ",")
         let (rows, matched) = try await recalled(
-            texts[0], group, without: RecallLists(care: care).query(texts[1], months: months))
-        let test =
-            try value(of: texts[1], after: RecallLists.testSearch).flatMap(node.terms.testName)
-            ?? texts[1]
+            texts[0], group, without: RecallLists(care: care).query(done, months: months))
+        let test = code.flatMap(node.terms.testName) ?? texts[1]
         let wanted = words ?? texts[0]
         return await page(title: list.json["name"]?.string ?? localized("Recall lists")) { html in
             let count = rows[.coded]?.count ?? 0
