@@ -13,6 +13,28 @@ import Testing
             + #""link":[{"type":"replaced-by","other":{"reference":"Patient/\#(survivor)"}}]"#
     }
 
+    @Test func aRequestDoesNotOutlastTheMergeThatWidenedIt() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let hospital = network[0]
+            let officer = try await hospital.enrol(.privacyOfficer)
+            let both = [
+                try await hospital.put("Patient", "ada"),
+                try await hospital.put("Patient", "ben", Self.merged("Moss", into: "ada")),
+            ]
+            let request = ErasureContractCommand.request(
+                records: both, ground: "unlawful", reason: nil)
+            let id = try await officer.stamp("erasure", request.bytes)
+            try await hospital.put("Patient", "ben")
+            let scope = try await officer.get("/api/v1/erasures/scope?subject=ada&ground=unlawful")
+            #expect(scope.status == 409 && scope.shows("\(id)"))
+            let approval = ErasureContractCommand.decide(id, approved: true, reason: "checked")
+            await #expect(throws: (any Error).self) {
+                try await officer.stamp("erasure", approval.bytes)
+            }
+            #expect(try await hospital.administrator.find("Patient").count == 2)
+        }
+    }
+
     @Test func duplicatesAreErasedWithTheSurvivorUnlessHeldButNotViceVersa() async throws {
         try await TestNetwork.with(["Hospital"], configure: { $0.erasureDelayDays = 7 }) {
             network in

@@ -200,8 +200,25 @@ package struct ErasureRules: Sendable {
     /// Refuses to approve a request that something stands in the way of.
     func requireApprovable(_ rows: [VersionRow], _ id: Digest, ground: String) async throws {
         try await records.erasure.requireAsAsked(rows, id)
+        try requireStillOnePerson(rows, id)
         try await requireFiles(of: rows)
         try await requireErasable(rows, ground: ground)
+    }
+
+    /// Refuses a request for several Patients whose merge or link may have been undone since.
+    private func requireStillOnePerson(_ rows: [VersionRow], _ id: Digest) throws {
+        guard let height = try state.store.transaction(id)?.height,
+            Set(try rows.compactMap { try index.subject(of: $0.record) }).count > 1
+        else { return }
+        for row in rows where ["Patient", "Linkage"].contains(row.type) {
+            guard try index.places(of: row.record).contains(where: { $0.place.height > height })
+            else { continue }
+            throw NodeError(
+                .conflict,
+                "changed: the request names several Patients, and \(row.reference) was changed "
+                    + "after it, so they may no longer be one person",
+                hint: "review the changes, refuse this request, and request the erasure again")
+        }
     }
 
     /// Refuses to let records go and leave their files: a request may name a record by its id

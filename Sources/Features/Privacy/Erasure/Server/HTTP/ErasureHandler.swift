@@ -55,19 +55,23 @@ struct ErasureHandler: RouteHandler {
             }, delayDays: delayDays)
     }
 
-    /// By record. A request that names any other record is left out, lest approving it erase more
-    /// than was meant.
+    /// By record. A request that names any other record is a conflict, since approving it would
+    /// erase more than was meant.
     private func waitingRequests(within rows: [VersionRow], ground: String) throws
         -> [Identifier: Digest]
     {
         let scope = Set(rows.map(\.record))
         var requests: [Identifier: Digest] = [:]
         for id in Set(try scope.compactMap { Digest(try records.state.recordGuard($0).asked) }) {
-            guard let erasure = try records.state.erasure(id), erasure.ground == ground else {
-                continue
-            }
+            guard let erasure = try records.state.erasure(id) else { continue }
             let asked = erasure.records.compactMap { Identifier($0) }
-            guard scope.isSuperset(of: asked) else { continue }
+            guard erasure.ground == ground, scope.isSuperset(of: asked) else {
+                throw NodeError(
+                    .conflict,
+                    "erasure-waits: request \(id) names some of these records, with other records "
+                        + "or on another ground",
+                    hint: "review it at /erasures/\(id); to erase only these, refuse it first")
+            }
             for record in asked { requests[record] = id }
         }
         return requests
