@@ -233,8 +233,17 @@ package final class Records: Sendable {
         } catch {
             // An erasure destroys the keys just before the index row.
             if let erasure = try state.erasure(of: row.record) { throw NodeError(erased: erasure) }
+            if try isWithdrawnCopy(row) {
+                throw NodeError(.gone, "this record is no longer shared", hint: "ask its custodian")
+            }
             throw VaultProblem.error(error)
         }
+    }
+
+    /// Whether a copy lost its key since the index was asked, as it does when it leaves its share.
+    private func isWithdrawnCopy(_ row: VersionRow) throws -> Bool {
+        guard try !vault.keystore.keeps(row.locator) else { return false }
+        return try index.found(record: row.record).map { $0.data.share != nil } ?? true
     }
 
     /// Reads a version, waiting for memory budget if it is large.

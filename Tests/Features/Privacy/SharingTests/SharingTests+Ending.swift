@@ -37,10 +37,14 @@ extension SharingTests {
         #expect(try await clinic.served("Patient", "\(patient)") == nil)
         #expect(try await clinic.count("Patient") == 0)
         _ = try await clinic.wait(for: "Observation", finding)
+        let records = clinic.node.records
+        let row = try records.row(named: "\(finding)", type: "Observation")
         try await hospital.end(some)
         try await TwoNodes.eventually("these are purged, too") {
             try state.share(some)?.receipt.isEmpty == false
         }
+        // A search that found the copy just before leaves it out, and reports no damage.
+        #expect(try await records.open([row], for: .rule).isEmpty)
         #expect(try await clinic.served("Observation", "\(finding)") == nil)
         // Its own care goes on under new keys.
         #expect(try await hospital.served("Observation", "\(finding)") != nil)
