@@ -9,7 +9,7 @@ package enum AuditReportsFeature: NodeFeature, NoticeKindProvider, StoreOwner {
     ]
 
     package static let stores = [AccessLimits.declaration]
-    package static let noticeKinds: [Notice.Kind] = [.suspension]
+    package static let noticeKinds: [Notice.Kind] = [.suspension, .wideReading]
 
     package static func open(_ context: NodeContext) throws {
         context.services.add(

@@ -40,6 +40,44 @@ import Testing
         }
     }
 
+    @Test func listingStrangersSensitiveRecordsTellsTheOfficerOrElseTheAdministrator() async throws
+    {
+        try await TestNetwork.with(["Clinic"]) { net in
+            let site = net[0]
+            let nurse = try await site.enrol(.nurse)
+            let doctor = try await site.enrol(.practitioner)
+            for id in 1...3 {
+                let subject = #","subject":{"reference":"Patient/\#(id)"}"#
+                try await site.put("Patient", "\(id)")
+                try await site.put("Condition", "\(id)", subject + #","code":{"text":"HIV"}"#)
+                // A walk-in: the chart is open before the visit is recorded.
+                #expect(try await doctor.get("/fhir/Condition/\(id)").status == 200)
+                try await site.put(
+                    "Encounter", "\(id)",
+                    subject + #","status":"finished","class":{"code":"AMB"},"#
+                        + #""period":{"start":"2020-01-01"},"participant":[{"individual":{"#
+                        + #""identifier":{"system":"urn:cairn:person","value":"\#(doctor.id)"}}}]"#)
+            }
+            func told(_ person: TestPerson) async throws -> [String] {
+                let reader = try #require(try site.node.access.listener(person.id, .hoperat))
+                var notices: [Notice] = []
+                for source in site.node.services.all((any RecordNoticeSource).self) {
+                    notices += try await source.notices(for: reader, upTo: .max)
+                }
+                return
+                    notices
+                    .filter { $0.kind.rawValue == "wide-reading" }.map(\.about)
+            }
+            #expect(try await told(site.administrator) == [])
+            for _ in 1...2 { #expect(try await nurse.find("Condition").count == 3) }
+            #expect(try await told(site.administrator) == ["\(nurse.id)"])
+            let officer = try await site.enrol(.privacyOfficer)
+            #expect(try await told(officer) == ["\(nurse.id)"])
+            #expect(try await told(site.administrator) == [])
+            #expect(try await told(doctor) == [])
+        }
+    }
+
     @Test func aPersonAndAnApplicationAreSuspendedPastTheLimit() async throws {
         try await TestNetwork.with(["Clinic"]) { net in
             let site = net[0]

@@ -52,6 +52,8 @@ final class AccessLimits: Sendable {
         var suspensions: [Suspension] = []
         /// When a suspension was last lifted, by `LimitedReader.id`. Counting begins again then.
         var liftedMs: [String: UInt64] = [:]
+        /// Those of the last month.
+        var alarms: [ReadingAlarm]?
     }
 
     private struct Tally {
@@ -72,14 +74,20 @@ final class AccessLimits: Sendable {
     private let store: FeatureStore<Stored>
     private let cache = Mutex<(revision: UInt64?, value: Stored)>((nil, Stored()))
     private let tallies = Mutex<[LimitedReader: Tally]>([:])
+    private let readings: ReadingTallies
 
     init(_ context: NodeContext) throws {
         access = context.access
+        readings = ReadingTallies(context.access)
         store = try FeatureStore(Self.declaration, context)
         access.log.watcher.withLock {
             $0 = AuditWatcher { [weak self] events in
-                guard let self, stored.limits != DailyLimits() else { return }
-                FailureLog.attempt("counting reads") { try events().forEach(count) }
+                guard let self else { return }
+                FailureLog.attempt("counting reads") {
+                    let all = try events()
+                    if stored.limits != DailyLimits() { try all.forEach(count) }
+                    try all.forEach(watch)
+                }
             }
         }
     }
@@ -102,6 +110,8 @@ final class AccessLimits: Sendable {
     var suspensions: [Suspension] {
         get throws { try store.read(access.member)?.suspensions ?? [] }
     }
+
+    var alarms: [ReadingAlarm] { stored.alarms ?? [] }
 
     func change(_ changes: DailyLimits) throws {
         try update { $0.limits = try $0.limits.applying(changes) }
@@ -156,6 +166,24 @@ final class AccessLimits: Sendable {
                 Suspension(
                     reader: reader, sinceMs: access.clock(), patients: passed.patients.count,
                     records: passed.records))
+        }
+    }
+
+    /// Interfaces and applications are not watched, nor reads that a consent or an order explains.
+    private func watch(_ event: WireAccessReceipt) throws {
+        guard event.rule == AccessStep.ownCare.rawValue, Self.counted.contains(event.kind),
+            !event.hasTold, event.client.isEmpty, Digest(event.evidence) != .zero,
+            let patient = Identifier(event.subject), let person = Identifier(event.person)
+        else { return }
+        let roles = event.roles.compactMap(Role.init(rawValue:))
+        let isAlarm = try readings.count(
+            event.records.compactMap { Identifier($0) }, of: patient, by: person,
+            treats: { try treats(person, $0, holding: roles) })
+        guard isAlarm else { return }
+        let nowMs = access.clock()
+        try update { stored in
+            let recent = stored.alarms?.filter { $0.atMs + Duration.days(31).ms > nowMs } ?? []
+            stored.alarms = recent + [ReadingAlarm(person: "\(person)", atMs: nowMs)]
         }
     }
 
