@@ -175,7 +175,8 @@ private final class Sender {
         let unlinked = try await doctor.post(
             "/api/v1/patient-links",
             json:
-                #"{"action":"unlink","patient":"\#(duplicate)","other":"\#(survivor.at("id") ?? "")"}"#
+                #"{"action":"unlink","patient":"\#(duplicate)","#
+                + #""other":"\#(survivor.at("id") ?? "")"}"#
         )
         try #require(unlinked.status < 300, "\(unlinked.text)")
         for message in merges + ["55 ADT^A40; MRG|B#^^^HIS"] { try await send(message) }

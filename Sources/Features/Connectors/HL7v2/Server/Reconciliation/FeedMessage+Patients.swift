@@ -78,7 +78,8 @@ extension FeedMessage {
         return record
     }
 
-    /// A merged duplicate keeps its numbers to itself, so that they leave with it if it is unlinked.
+    /// A merged duplicate keeps its numbers to itself, so that they leave with it if it is
+    /// unlinked.
     private func numbers(
         _ numbers: [JSONValue], notOfDuplicatesOf survivor: ReconciledRecord, _ step: Reconciliation
     ) async throws -> [JSONValue] {
