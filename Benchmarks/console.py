@@ -80,7 +80,7 @@ def combined(stack: contextlib.ExitStack, cairn: str, folder: str) -> Node:
         ids = {one["member"]: one["id"] for one in json.load(file)["persons"][0]["patients"]}
     here, there = (f"Observation?patient={ids[member]}" for member in ("hospital", "clinic"))
     expected = hospital.count(here) + clinic.count(there)
-    clinic.run("share", ids["clinic"], "--with", "Hospital")
+    clinic.run("share", ids["clinic"], "--with", "Hospital", "--include", "all")
     end = time.monotonic() + SHARING_SECONDS_MAX
     while hospital.count(here) < expected:
         if time.monotonic() > end:

@@ -95,8 +95,11 @@ struct SharingParty: Sendable {
         _ subject: String, _ records: [String] = [], with other: Identifier, untilMs: UInt64 = 0,
         for requester: Identifier? = nil
     ) throws -> [UInt8] {
+        // As a clinician who ticks the whole preview.
+        let patient = try self.records.row(named: subject, type: "Patient")
+        let ticked = try SharePreview(of: patient, reader).records.map(\.row.record)
         let prepared = try node.sharing.sender.prepare(
-            subject: subject, records: records, for: requester)
+            subject: subject, records: records, for: requester, including: Set(ticked))
         var command = WireSharingCommand()
         command.share.grantee = other.bytes.field
         command.share.handles = prepared.handles.map { $0.bytes.field }
@@ -139,6 +142,16 @@ struct SharingParty: Sendable {
             try await Task.sleep(for: .milliseconds(5))
         }
         throw TwoNodes.Late(what: "\(type)/\(record); \(node.sharing.problem ?? "no problem")")
+    }
+}
+
+extension DataDirectory {
+    /// Most tests name their findings in plain words, which a share would keep back. Notes and
+    /// files still are. ScreeningTests has the default.
+    func declareTermsOrdinary() throws {
+        guard !FileSystem.exists(sensitivityFile) else { return }
+        try FileSystem.makeDirectory(path, mode: 0o700)
+        try FileSystem.write(Array("ordinary word *\n".utf8), to: sensitivityFile, mode: 0o600)
     }
 }
 

@@ -38,6 +38,9 @@ struct TestNetwork: Sendable {
     /// The members whose nodes run without `--peer-listen`, by name.
     @TaskLocal static var behindRouters = Set<String>()
 
+    /// Whether the members go without the rule of `DataDirectory.declareTermsOrdinary`.
+    @TaskLocal static var hasDefaultRules = false
+
     /// Runs `body` against a network of members with these names.
     ///
     /// - Parameter configure: changes each node's configuration before it starts.
@@ -88,6 +91,7 @@ struct TestNetwork: Sendable {
                 approvedBy: members.dropFirst().map(\.administrator))
             try joining.finish(genesis: first.node.identity.genesis.bytes)
         }
+        if !Self.hasDefaultRules { try directory.declareTermsOrdinary() }
         members.append(try await TestMember(name, configuration, clock))
     }
 

@@ -17,6 +17,15 @@ extension TestPerson {
         return try await stamp("basis", Wire.encode(command))
     }
 
+    /// Lets a member's staff read ordinary records and those with a label; `R` means all.
+    func consent(about id: String, toAll member: TestMember, label: String = "R") async throws {
+        try await consent(
+            about: id,
+            #""type":"permit","securityLabel":[{"code":"N"},{"code":"\#(label)"}],"#
+                + #""actor":[{"reference":{"identifier":{"system":"urn:cairn:member","#
+                + #""value":"\#(member.id)"}}}]"#)
+    }
+
     func forbidExports(of id: String) async throws {
         try await consent(
             about: id,

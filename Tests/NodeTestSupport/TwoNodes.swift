@@ -175,6 +175,7 @@ final class TwoNodes: Sendable {
     init(byX25519: Bool = false, sharing: PolicyEnvironment.Model = .optOut) async throws {
         folder = try TestFolder()
         let clocks = clocks
+        try DataDirectory(folder.path + "/first").declareTermsOrdinary()
         first = try await TestNode(
             folder.path + "/first", clock: { clocks.first() },
             configure: {
@@ -190,6 +191,7 @@ final class TwoNodes: Sendable {
         _ = try TwoNodes.knock(first.node, try joining.knock(), joining.keys)
         try await TwoNodes.admit(joining, at: first)
         try joining.finish(genesis: first.node.identity.genesis.bytes)
+        try directory.declareTermsOrdinary()
         second = Mutex(
             try await TwoNodes.open(directory, link, clocks, byX25519: byX25519))
     }

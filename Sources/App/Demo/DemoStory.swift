@@ -74,7 +74,8 @@ struct DemoStory {
         guard !shares.contains(where: { $0["subject"]?.string?.hasSuffix(id) == true }) else {
             return
         }
-        try await layout.run(["share", id, "--with", DemoMember.hospital.name], as: doctor)
+        try await layout.run(
+            ["share", id, "--with", DemoMember.hospital.name, "--include", "all"], as: doctor)
     }
 
     /// Lets a SMART application on this machine sign in at the hospital.

@@ -21,7 +21,7 @@ extension AccessControl {
         let isLater = seenMs > receipt.atMs && seenMs > clock()
         guard !classes.isEmpty else { return isLater ? receipt.rule : nil }
         let isHidden = try receipt.records.contains { record in
-            try Identifier(record).map { try records.index.mayHave(classes, $0) } ?? true
+            try Identifier(record).map { try mayHave(classes, $0) } ?? true
         }
         return isLater || isHidden ? Role.guardian.rawValue : nil
     }

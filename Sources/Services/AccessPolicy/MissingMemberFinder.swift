@@ -9,6 +9,7 @@ import NodeSupport
 import RecordStore
 import SearchIndex
 import Vault
+import VaultSharing
 
 /// A service that knows which members' nodes have gone silent.
 package protocol MemberLivenessSource: Sendable {
@@ -129,7 +130,8 @@ package struct MissingMemberFinder: Sendable {
         for case (let member?, let patients) in Dictionary(grouping: copies, by: access.custodian) {
             let gap = try gap(in: patients, of: member)
             // A copy that stands alone does not pass for the whole record.
-            gaps[member] = person.links.isEmpty && gap?.reason == .partlyShared ? nil : gap
+            let isPlain = try person.links.isEmpty && !patients.contains(where: isScreened)
+            gaps[member] = isPlain && gap?.reason == .partlyShared ? nil : gap
         }
         for other in inquiries.flatMap(\.opened)
         where !person.patients.contains(where: { $0.row.record == other.record }) {
@@ -252,24 +254,78 @@ package struct MissingMemberFinder: Sendable {
             return try !readsWholeRecord(of: patient)
         }.map { (.partlyShared, $0.row.record) }
     }
+}
 
-    /// Whether the caller could read a new, ordinary record of a Patient that is a copy. The answer
-    /// depends on no record, so it reveals none.
+/// How much of a Patient that is a copy the caller may read.
+extension MissingMemberFinder {
+    /// The names of the members that share a patient with the caller, but would not share her
+    /// sensitive records. The answer depends on no record, so it reveals none.
+    package func membersWithholdingSensitive(of patient: Identifier) throws -> [String] {
+        var gaps: [Identifier: Gap] = [:]
+        for copy in try reader.combined(patient).patients {
+            guard let member = access.custodian(of: copy), try !isInEmergency(copy),
+                try wholeShares(of: copy, reaching: .all).isEmpty
+            else { continue }
+            gaps[member] = (.partlyShared, nil)
+        }
+        return try named(gaps).map(\.name)
+    }
+
+    /// The names of the members that have kept back one of a patient's medicines from the caller,
+    /// because it or the text beside it is not known to be ordinary.
+    package func membersHoldingBackMedicines(of patient: Identifier) throws -> [String] {
+        var gaps: [Identifier: Gap] = [:]
+        for copy in try reader.combined(patient).patients {
+            guard let member = access.custodian(of: copy), try !readsWholeRecord(of: copy) else {
+                continue
+            }
+            let types = try wholeShares(of: copy).flatMap(typesHeldBack)
+            if types.contains(where: { $0.hasPrefix("Medication") }) {
+                gaps[member] = (.partlyShared, nil)
+            }
+        }
+        return try named(gaps).map(\.name)
+    }
+
     private func readsWholeRecord(of patient: FoundRecord) throws -> Bool {
-        if try reader.doing(.read).judge(patient, .read).decision.step == .emergency { return true }
-        guard let subject = patient.data.subject else { return false }
+        try isInEmergency(patient) || wholeShares(of: patient).contains { try !holdsBack($0) }
+    }
+
+    /// Whether the caller would read the whole record, but for what is not known to be ordinary.
+    private func isScreened(_ patient: FoundRecord) throws -> Bool {
+        try wholeShares(of: patient).contains(where: holdsBack)
+    }
+
+    private func holdsBack(_ share: Digest) throws -> Bool {
+        try !typesHeldBack(share).isEmpty
+    }
+
+    private func typesHeldBack(_ share: Digest) throws -> [String] {
+        try reader.records.vault.keystore.kept(share)?.heldBack ?? []
+    }
+
+    private func isInEmergency(_ patient: FoundRecord) throws -> Bool {
+        try reader.doing(.read).judge(patient, .read).decision.step == .emergency
+    }
+
+    /// The shares under which the caller could read a new record of these classes.
+    private func wholeShares(of patient: FoundRecord, reaching classes: Choice<Sensitivity> = .none)
+        throws -> [Digest]
+    {
+        guard let subject = patient.data.subject else { return [] }
         var person = reader.withoutRoleLimits()
         person.steps.removeAll { $0 == .scope }
         var probe = AccessedData(
             record: subject, type: "Condition", subject: subject,
             dataMs: Int64(clamping: access.clock()))
         probe.contexts = []
-        return try access.shares.bases(about: subject).contains { id, share in
+        probe.sensitivity = classes
+        return try access.shares.bases(about: subject).filter { id, share in
             guard let terms = try reader.records.vault.keystore.shareTerms(share.terms),
                 terms.records.isEmpty, terms.contexts.isEmpty
             else { return false }
             probe.share = id
             return try person.decide(probe, .read).isPermitted
-        }
+        }.map { id, _ in id }
     }
 }

@@ -35,6 +35,7 @@ extension RecordReader {
     /// Whether records of one patient, type and label may be decided differently.
     private func tellsRecordsApart(like data: AccessedData) throws -> Bool {
         if try maySupport(data) || mayFollowSources(data) { return true }
+        if data.subject.flatMap({ request.unseen[$0] }) != nil { return true }
         if access.rules.mayForbid, JointRecord.parameters[data.type] != nil { return true }
         if data.sensitivity.isForbidden(by: environment.restricted) { return true }
         if isLimitedByRole, !RoleLimits.isAlwaysWithin(data, caller) { return true }

@@ -1,6 +1,7 @@
 package import AccessAudit
 package import Contracts
 import FHIR
+import FHIRSearch
 import Identity
 package import LedgerCore
 import NodeSupport
@@ -254,11 +255,16 @@ package struct RecordReader: Sendable {
                 data.dataMs = try IndexedVersion.dataMs(of: stored)
             }
         }
-        // It may state a diagnosis that was removed since, or have another author or participant.
+        // It may state a diagnosis or have a note that was removed since, or have another author or
+        // participant.
         if stored.row.version < found.row.version,
-            isLimitedByRole || JointRecord.parameters[data.type] != nil
+            isLimitedByRole || !request.unseen.isEmpty || JointRecord.parameters[data.type] != nil
         {
-            data.entries = try RoleMark.entries(of: stored) + JointRecord.entries(of: stored)
+            data.entries =
+                try RoleMark.entries(of: stored) + JointRecord.entries(of: stored)
+            if stored.sidecar.form == .fhirJSON {
+                data.entries? += UnclassifiedMark.entries(of: try stored.parsed())
+            }
         }
         if !seesAll, let former = try records.moves.formerPatient(shownIn: stored) {
             var theirs = data

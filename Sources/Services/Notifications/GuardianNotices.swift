@@ -26,7 +26,7 @@ extension AccessControl {
         guard let classes = request.unseen[subject] else { return false }
         switch kind {
         case .written:
-            return try Identifier(hex: about).map { try records.index.mayHave(classes, $0) } ?? true
+            return try Identifier(hex: about).map { try mayHave(classes, $0) } ?? true
         case .read, .refused, .erased:
             guard let number = UInt64(about), number > 0 else { return true }
             let receipt = try log.receipts(after: number - 1, limit: 1).first

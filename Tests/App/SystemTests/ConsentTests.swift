@@ -128,7 +128,8 @@ struct ConsentTests {
             return "/fhir/\(parts[0])/" + (try #require(made.headers["cairn-record"], "\(made)"))
         }
         func find(
-            _ id: String, at visit: String, _ code: String = #"{"text":"x"}"#
+            _ id: String, at visit: String,
+            _ code: String = #"{"coding":[{"system":"http://loinc.org","code":"2345-7"}]}"#
         ) async throws -> String {
             try await write(
                 "Observation/\(id)",

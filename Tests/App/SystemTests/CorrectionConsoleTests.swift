@@ -206,7 +206,7 @@ import Testing
         try await Self.put("Patient/ada", #""name":[{"text":"Ada Moss"}]"#, at: clinic)
         try await Self.put("Patient/ben", #""name":[{"text":"Ben Moss"}]"#, at: clinic)
         try await Self.put("Observation/k", Self.result(of: "Patient/ada"), at: clinic)
-        try await Self.run(["share", "ada", "--with", "Hospital"], at: clinic)
+        try await Self.run(["share", "ada", "--with", "Hospital", "--include", "all"], at: clinic)
         try await Self.wait(for: "Potassium", at: "/fhir/Observation", here)
         // The clinic's own order, whose result the hospital files under the wrong patient.
         let member = try #require(await here.get("/.well-known/cairn").object["member"] as? String)

@@ -181,7 +181,8 @@ struct NetworkRestoreTests {
                 ).status == 200)
         }
         let result =
-            #""status":"final","code":{"text":"Test"},"subject":{"reference":"Patient/ada"}"#
+            #""status":"final","code":{"coding":[{"system":"http://loinc.org","code":"2345-7"}]},"#
+            + #""subject":{"reference":"Patient/ada"}"#
         let person = try #require(try await client.get("/api/v1/people/me").object["id"] as? String)
         try await client.put(resource: "Patient/ada")
         try await client.put(resource: "Observation/o", result)

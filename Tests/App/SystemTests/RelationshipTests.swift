@@ -62,7 +62,8 @@ struct RelationshipTests {
         _ = try await Self.write("Patient/41", Self.identifier(ada), by: staff)
         let finding = try await Self.write(
             "Observation/old",
-            #""status":"final","code":{"text":"x"},"subject":{"reference":"Patient/41"}"#,
+            #""status":"final","code":{"coding":[{"system":"http://loinc.org","code":"2345-7"}]},"#
+                + #""subject":{"reference":"Patient/41"}"#,
             by: staff)
         _ = try await Self.write("Practitioner/d", Self.identifier(person), by: staff)
         #expect(try await doctor.get(finding).status == 404)

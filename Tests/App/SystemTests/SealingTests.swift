@@ -39,7 +39,7 @@ struct SealingTests {
         #expect("\(document)".contains("MASKED") && !"\(document)".contains("report"))
 
         // To the clinic's node it comes as every file of a patient does.
-        try await run(network.hospital, "share", id, "--with", "Clinic")
+        try await run(network.hospital, "share", id, "--with", "Clinic", "--include", "all")
         let binary = try await Self.binary(ofPatient: id, at: try await clinic.client())
         let answer = try await clinic.client().get(binary, headers: ["Accept": "*/*"])
         #expect(answer.headers["content-type"] == "application/vnd.cairn.sealed")

@@ -13,7 +13,8 @@ struct SharingTests {
     }
 
     private static func about(_ patient: String) -> String {
-        #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/\#(patient)"}"#
+        #","status":"final","code":{"coding":[{"system":"http://loinc.org","code":"2345-7"}]},"#
+            + #""subject":{"reference":"Patient/\#(patient)"}"#
     }
 
     private static func share(

@@ -34,14 +34,25 @@ package struct PreparedShare: Sendable {
     package let subject: String
     /// How many records there are now.
     package let count: Int
+    /// How many others are kept back, because they are not known to be ordinary.
+    package let heldBack: Int
+    /// A line for each of those, if a preview was asked for.
+    package let preview: [String]
 }
 
 extension CairnHTTPClient {
     /// Stores terms on the node for sharing a patient's records.
     ///
-    /// - Parameter records: the records to share; empty for all.
-    package func prepareShare(subject: String, records: [String]) async throws -> PreparedShare {
-        let query = [("subject", subject)] + records.map { ("record", $0) }
+    /// - Parameters:
+    ///   - records: the records to share; empty for all.
+    ///   - included: records that would be kept back, or `all`.
+    package func prepareShare(
+        subject: String, records: [String], including included: [String] = [],
+        withPreview: Bool = false
+    ) async throws -> PreparedShare {
+        var query = [("subject", subject)] + records.map { ("record", $0) }
+        query += included.map { ("include", $0) }
+        if withPreview { query.append(("preview", "true")) }
         let answer = try await send(
             ClientRequest(
                 .post,
@@ -56,6 +67,11 @@ extension CairnHTTPClient {
         else { throw ClientError.unexpected(what: "the share terms are missing") }
         return PreparedShare(
             handles: handles, terms: terms, subject: root["subject"]?.string ?? "",
-            count: root["records"]?.numberText.flatMap { Int($0) } ?? 0)
+            count: root["records"]?.numberText.flatMap { Int($0) } ?? 0,
+            heldBack: root["heldBack"]?.numberText.flatMap { Int($0) } ?? 0,
+            preview: root.items("preview").map { item in
+                let line = "\(item["record"]?.string ?? "")  \(item["summary"]?.string ?? "")"
+                return item["looksSensitive"]?.bool == true ? line + "  (may be sensitive)" : line
+            })
     }
 }

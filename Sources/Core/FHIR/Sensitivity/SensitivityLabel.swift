@@ -16,7 +16,10 @@ package struct SensitivityLabel: Sendable {
     package init(of resource: JSONView, by rules: SensitivityTable = .shared) {
         let type = resource["resourceType"]?.string ?? ""
         var walk = SensitivityWalk(rules)
-        let readsNames = !SensitivityLabel.named.contains(type)
+        // Whoever treats a patient needs her identity and her allergies. The former is labelled
+        // only by its codes, and the latter only by a person.
+        let isAllergy = type == "AllergyIntolerance"
+        let readsNames = type != "Patient" && !isAllergy
         if let labels = resource["meta"]?["security"],
             labels.elementsOrSelf.contains(where: SensitivityLabel.isDeclassified)
         {
@@ -24,14 +27,14 @@ package struct SensitivityLabel: Sendable {
             codes = walk.codes
             walk.codes = []
             walk.readsNames = readsNames
-            walk.visit(resource, without: "meta")
+            if !isAllergy { walk.visit(resource, without: "meta") }
             judged = walk.codes
             isKnown = true
             isFixed = true
             sources = []
         } else {
             walk.readsNames = readsNames
-            walk.visit(resource)
+            if let read = isAllergy ? resource["meta"] : resource { walk.visit(read) }
             codes = walk.codes
             judged = walk.codes
             isFixed = false
@@ -102,10 +105,6 @@ package struct SensitivityLabel: Sendable {
     static func isDeclassified(_ coding: JSONView) -> Bool {
         coding["code"]?.isString("DECLASSIFYLABEL") ?? false
     }
-
-    /// Types classified by code only, never by display text: all staff need to see a patient's
-    /// identity and allergies.
-    private static let named: Set<String> = ["AllergyIntolerance", "Patient"]
 
     /// Types that describe a person's health.
     private static let clinical: Set<String> = [

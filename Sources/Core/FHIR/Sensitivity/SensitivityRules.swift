@@ -9,6 +9,15 @@ enum SensitivityRules {
         "hiv", "psy", "sud", "ethud", "opioidud", "sex", "gdis", "sdv", "r",
     ]
 
+    /// Takes the place of a class in a rule that declares codes or texts to be harmless.
+    static let ordinary = "ordinary"
+    /// Results that say nothing beyond the test's own code.
+    static let ordinaryWords = """
+        abnormal absent detected high low negative no no_growth non-reactive normal not_detected \
+        positive present reactive trace yes \
+        a_positive a_negative b_positive b_negative ab_positive ab_negative o_positive o_negative
+        """
+
     /// Pseudo code systems for matching resource types, references and display texts.
     static let type = "type"
     static let reference = "reference"
@@ -75,8 +84,13 @@ package struct SensitivityTable: Sendable {
     private var systems: [String: System] = [:]
     /// Rules for display texts, in any code system.
     private(set) var words = SensitivityWords()
+    /// The codes and whole texts that are declared to be ordinary, by code system.
+    private var ordinary: [String: System] = [:]
 
     private init() {
+        declareOrdinary(
+            SensitivityRules.ordinaryWords.split(separator: " ").map(String.init),
+            in: SensitivityRules.word)
         let text = String(decoding: EmbeddedTables.sensitivity, as: UTF8.self)
         for line in text.split(separator: "\n") {
             let words = line.split(separator: " ").map(String.init)
@@ -95,15 +109,44 @@ package struct SensitivityTable: Sendable {
             func malformed(_ reason: String) -> Malformed {
                 Malformed(line: index + 1, reason: reason)
             }
-            guard SensitivityRules.classes.contains(name) else {
+            guard SensitivityRules.classes.contains(name) || name == SensitivityRules.ordinary
+            else {
                 throw malformed("\(name) is not a sensitivity class")
             }
             guard words.count > 2 else { throw malformed("expected codes after the code system") }
             let urls = SensitivityTable.urls(words[1])
             guard !urls.isEmpty else { throw malformed("\(words[1]) is not a known code system") }
-            for url in urls { add(words[2...], to: url, name) }
+            for url in urls {
+                if name == SensitivityRules.ordinary {
+                    declareOrdinary(Array(words[2...]), in: url)
+                } else {
+                    add(words[2...], to: url, name)
+                }
+            }
         }
     }
+
+    private mutating func declareOrdinary(_ rules: [String], in url: String) {
+        for rule in rules {
+            let code = String(rule.prefix { $0 != "*" })
+            let key = url == SensitivityRules.word ? SensitivityWords.key(code) : code
+            if rule.hasSuffix("*") {
+                ordinary[url, default: System()].beginnings.append((key, SensitivityRules.ordinary))
+            } else {
+                ordinary[url, default: System()].exact[key] = [SensitivityRules.ordinary]
+            }
+        }
+    }
+
+    /// Whether a term's code, or its whole text, is declared to be ordinary.
+    package func isOrdinary(_ text: String, system: String = "", code: String = "") -> Bool {
+        ordinary[system]?.classes(of: code).isEmpty == false
+            || ordinary[SensitivityRules.word]?.classes(of: SensitivityWords.key(text)).isEmpty
+                == false
+    }
+
+    /// The classes of the keywords in a text.
+    package func classes(ofText text: String) -> Set<String> { Set(words.classes(of: text)) }
 
     /// The `system` values that a rule's code system stands for.
     private static func urls(_ name: String) -> [String] {

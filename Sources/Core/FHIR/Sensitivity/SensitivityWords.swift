@@ -41,6 +41,11 @@ struct SensitivityWords: Sendable {
         return found
     }
 
+    /// A text as it is compared with another as a whole.
+    static func key(_ text: String) -> String {
+        String(decoding: plain(text).dropLast(), as: UTF8.self)
+    }
+
     /// Lower-cased words, each followed by a space. Hyphens stay inside words, so that
     /// "non-alcoholic" does not match "alcoholic".
     private static func plain(_ text: String) -> [UInt8] {

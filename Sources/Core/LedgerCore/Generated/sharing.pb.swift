@@ -742,6 +742,12 @@ package nonisolated struct WireShareBatch: @unchecked Sendable {
   /// Clears the value of `merged`. Subsequent reads from it will return its default value.
   package mutating func clearMerged() {_uniqueStorage()._merged = nil}
 
+  /// types of clinical records left out as not known to be ordinary
+  package var heldBack: [String] {
+    get {_storage._heldBack}
+    set {_uniqueStorage()._heldBack = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -792,7 +798,7 @@ package nonisolated struct WireShareProgress: Sendable {
   /// likewise
   package var forbidden: [WireShareTerms] = []
 
-  /// likewise; absent: the node takes no other Patient's records
+  /// likewise; absent: the node takes neither that nor `held_back`
   package var merged: WireMergedPatients {
     get {_merged ?? WireMergedPatients()}
     set {_merged = newValue}
@@ -882,6 +888,9 @@ package nonisolated struct WireKeptTerms: Sendable {
   /// a receipt says that records went out under them
   package var handed: Bool = false
 
+  /// 16 bytes each: unclassified records that whoever shared has chosen
+  package var included: [Data] = []
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -923,6 +932,9 @@ package nonisolated struct WireKeptShare: Sendable {
   package var hasNote: Bool {self._note != nil}
   /// Clears the value of `note`. Subsequent reads from it will return its default value.
   package mutating func clearNote() {self._note = nil}
+
+  /// as all batches said; sorted
+  package var heldBack: [String] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -2074,7 +2086,7 @@ nonisolated extension WireSharedSidecar: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension WireShareBatch: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ShareBatch"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}share\0\u{1}keyring\0\u{1}intents\0\u{1}versions\0\u{1}file\0\u{1}height\0\u{1}lacking\0\u{1}locator\0\u{1}withdrawn\0\u{1}withheld\0\u{1}told\0\u{1}forbidden\0\u{1}merged\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}share\0\u{1}keyring\0\u{1}intents\0\u{1}versions\0\u{1}file\0\u{1}height\0\u{1}lacking\0\u{1}locator\0\u{1}withdrawn\0\u{1}withheld\0\u{1}told\0\u{1}forbidden\0\u{1}merged\0\u{3}held_back\0")
 
   fileprivate class _StorageClass {
     var _share: Data = Data()
@@ -2090,6 +2102,7 @@ nonisolated extension WireShareBatch: SwiftProtobuf.Message, SwiftProtobuf._Mess
     var _told: WireToldPlace? = nil
     var _forbidden: [WireShareTerms] = []
     var _merged: WireMergedPatients? = nil
+    var _heldBack: [String] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2113,6 +2126,7 @@ nonisolated extension WireShareBatch: SwiftProtobuf.Message, SwiftProtobuf._Mess
       _told = source._told
       _forbidden = source._forbidden
       _merged = source._merged
+      _heldBack = source._heldBack
     }
   }
 
@@ -2144,6 +2158,7 @@ nonisolated extension WireShareBatch: SwiftProtobuf.Message, SwiftProtobuf._Mess
         case 11: try { try decoder.decodeSingularMessageField(value: &_storage._told) }()
         case 12: try { try decoder.decodeRepeatedMessageField(value: &_storage._forbidden) }()
         case 13: try { try decoder.decodeSingularMessageField(value: &_storage._merged) }()
+        case 14: try { try decoder.decodeRepeatedStringField(value: &_storage._heldBack) }()
         default: break
         }
       }
@@ -2195,6 +2210,9 @@ nonisolated extension WireShareBatch: SwiftProtobuf.Message, SwiftProtobuf._Mess
       try { if let v = _storage._merged {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
       } }()
+      if !_storage._heldBack.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._heldBack, fieldNumber: 14)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2217,6 +2235,7 @@ nonisolated extension WireShareBatch: SwiftProtobuf.Message, SwiftProtobuf._Mess
         if _storage._told != rhs_storage._told {return false}
         if _storage._forbidden != rhs_storage._forbidden {return false}
         if _storage._merged != rhs_storage._merged {return false}
+        if _storage._heldBack != rhs_storage._heldBack {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2426,7 +2445,7 @@ nonisolated extension WireShareProgressList: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension WireKeptTerms: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KeptTerms"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}terms\0\u{3}made_ms\0\u{1}handle\0\u{1}patient\0\u{1}handed\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}terms\0\u{3}made_ms\0\u{1}handle\0\u{1}patient\0\u{1}handed\0\u{1}included\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2439,6 +2458,7 @@ nonisolated extension WireKeptTerms: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 3: try { try decoder.decodeSingularBytesField(value: &self.handle) }()
       case 4: try { try decoder.decodeSingularBytesField(value: &self.patient) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.handed) }()
+      case 6: try { try decoder.decodeRepeatedBytesField(value: &self.included) }()
       default: break
       }
     }
@@ -2460,6 +2480,9 @@ nonisolated extension WireKeptTerms: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if self.handed != false {
       try visitor.visitSingularBoolField(value: self.handed, fieldNumber: 5)
     }
+    if !self.included.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.included, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2469,6 +2492,7 @@ nonisolated extension WireKeptTerms: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.handle != rhs.handle {return false}
     if lhs.patient != rhs.patient {return false}
     if lhs.handed != rhs.handed {return false}
+    if lhs.included != rhs.included {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2476,7 +2500,7 @@ nonisolated extension WireKeptTerms: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension WireKeptShare: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KeptShare"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}progress\0\u{1}epoch\0\u{1}terms\0\u{1}note\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}progress\0\u{1}epoch\0\u{1}terms\0\u{1}note\0\u{3}held_back\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2488,6 +2512,7 @@ nonisolated extension WireKeptShare: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 2: try { try decoder.decodeSingularUInt32Field(value: &self.epoch) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._terms) }()
       case 4: try { try decoder.decodeSingularMessageField(value: &self._note) }()
+      case 5: try { try decoder.decodeRepeatedStringField(value: &self.heldBack) }()
       default: break
       }
     }
@@ -2510,6 +2535,9 @@ nonisolated extension WireKeptShare: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try { if let v = self._note {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
     } }()
+    if !self.heldBack.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.heldBack, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2518,6 +2546,7 @@ nonisolated extension WireKeptShare: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.epoch != rhs.epoch {return false}
     if lhs._terms != rhs._terms {return false}
     if lhs._note != rhs._note {return false}
+    if lhs.heldBack != rhs.heldBack {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

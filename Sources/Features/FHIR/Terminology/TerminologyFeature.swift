@@ -13,7 +13,7 @@ package enum TerminologyFeature: NodeFeature {
         context.services.add(StoredCodeSets(), as: (any CodeSetSource).self)
         context.services.add(
             TermStore(context.configuration.directory, context.services),
-            as: (any HealthSource).self)
+            as: (any DiagnosisNamer).self, (any HealthSource).self)
     }
 }
 

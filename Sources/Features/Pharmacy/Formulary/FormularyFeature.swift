@@ -39,7 +39,7 @@ package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
                 files: files,
                 decisionSupport: try read(
                     "cds-hooks.json", CDSService.bytesMax, CDSService.init(file:))),
-            as: (any ReceiverSource).self, (any TermSource).self)
+            as: (any MedicineClassifier).self, (any ReceiverSource).self, (any TermSource).self)
     }
 
     static let formatHint = "docs/guides/formulary.md describes the file's format"
@@ -60,6 +60,18 @@ package struct FormularyStore: TermSource {
             $0.kind == .medicine
                 || kind == .allergen && $0.targets.contains(where: knowledge.classes.contains)
         }.map(\.display).sorted().map { Term(display: $0) }
+    }
+}
+
+extension FormularyStore: MedicineClassifier {
+    /// The starter set counts too, so that a formulary without `sensitive` entries reveals nothing.
+    package func isSensitive(medicine name: String) throws -> Bool? {
+        let own = try current()
+        let starter = try DrugKnowledge.starter()
+        let product = own.product(name)
+        let groups = product.groups.union(product.ingredients.flatMap { starter.tags[$0] ?? [] })
+        if !groups.isDisjoint(with: own.sensitive.union(starter.sensitive)) { return true }
+        return product.isRecognised && product.corrections.isEmpty ? false : nil
     }
 }
 

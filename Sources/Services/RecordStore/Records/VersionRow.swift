@@ -88,10 +88,12 @@ package struct IndexedVersion: Sendable {
             FileMark.author(of: sidecar) + FileMark.names(in: served, sidecar)
             + EssentialMark.entries(of: served) + ParameterDefinition.entries(of: served, sidecar)
             + RoleMark.entries(of: served, sidecar) + NegatedMark.entries(of: served)
+        let isScreened = patient != nil || row.type == "Medication"
+        let unclassified = isScreened ? UnclassifiedMark.entries(of: served) : []
         entries =
             SearchIndexer.entries(of: served, parameters: parameters) + marks + more
             + ContextMark.entries(of: served, sidecar) + SealedMark.entries(of: served)
-            + AwaitedMark.entries(awaited) + contributed(served)
+            + AwaitedMark.entries(awaited) + unclassified + contributed(served)
         access.dataMs = IndexedVersion.timeMs(entries, served) ?? row.lastUpdatedMs
     }
 

@@ -23,6 +23,15 @@ struct MixedReleaseTests {
         let older = network.members[1]
         let upgraded = try await upgrade(network.members[0])
         try await upgraded.client().waitUntilItWrites()
+        for (from, to) in [(upgraded, older), (older, upgraded)] {
+            try await from.client().put(
+                resource: "Patient/p", #""name":[{"family":"\#(from.name)"}]"#)
+            let shared = try await run(program, ["share", "p", "--with", to.name], at: from)
+            #expect(shared.exit == 0, "\(shared)")
+            try await Network.eventually("the copy from \(from.name) arrives") {
+                (try await to.client().count("Patient?name=\(from.name)") == 1, to.log)
+            }
+        }
         try await network.decide(["network", "activate", "--after", "30"], by: [upgraded, older])
         try await Network.eventually("the older member halts", seconds: 120) {
             let answer = try await older.client().put(resource: "Organization/o", #""name":"O""#)

@@ -14,7 +14,8 @@ import Testing
     @Test func originalsAndLabelsFollowTheirRecords() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let stage = try await Misfiling(network[0])
-            try await network[0].share(patient: "ada", with: network[1])
+            // Originals go only where records of all classes would.
+            try await stage.ada.consent(about: "ada", toAll: network[1])
             try await noWriteLowersALabel(stage)
             try await oneOfTwoReportsMoves(stage, copiesAt: network[1])
             try await updatesMoveAsCorrectionsDo(stage, copiesAt: network[1])

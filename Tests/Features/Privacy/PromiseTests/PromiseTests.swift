@@ -48,6 +48,8 @@ import Testing
             for participant in Participant.all {
                 try await participant.give?(story)
             }
+            // The notes and files that the features have written go only once they are ticked.
+            try await story.share()
             try await story.takeStock()
             try expectEveryKindOfPrivateRecord(story)
             #expect(story.paths.filter { Sweep.route(of: $0) == nil } == [])

@@ -124,8 +124,9 @@ struct SharedFilesTests {
         let letter = try await Self.document(file, of: patient, at: hospital)
         _ = try await hospital.share("\(patient)", with: clinic.member)
         _ = try await clinic.wait(for: "DocumentReference", letter)
-        let later = try await Self.document(file, of: patient, at: hospital)
-        _ = try await clinic.wait(for: "DocumentReference", later)
+        let later = try await hospital.create(
+            "Condition", #","subject":{"reference":"Patient/\#(patient)"}"#)
+        _ = try await clinic.wait(for: "Condition", later)
         try await nodes.stop()
     }
 

@@ -257,6 +257,11 @@ struct SharingTests {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
+        // It is there to be ticked, and gets its files later.
+        try await hospital.put(
+            "DocumentReference", "letter",
+            #","status":"current","subject":{"reference":"Patient/\#(patient)"},"#
+                + #""content":[{"attachment":{"title":"Letter"}}]"#)
         _ = try await hospital.share("\(patient)", with: clinic.member)
         _ = try await clinic.wait(for: "Patient", patient)
         let nurse = Viewer(clinic.node, [.nurse])

@@ -187,7 +187,7 @@ extension AccessControl {
             before = goesOn ? page.nextBefore : nil
         } while before != nil
         let written = try records.index.found(ofSubject: subject)
-            .filter { try $0.data.share == nil && !records.index.mayHave(classes, $0) }.map {
+            .filter { try $0.data.share == nil && !mayHave(classes, $0.row.record) }.map {
                 found in
                 Notice(
                     kind: .written, atMs: UInt64(clamping: found.row.lastUpdatedMs),

@@ -59,6 +59,8 @@ package struct DrugKnowledge: Sendable {
     var longActing: Set<String> = []
     /// Medicines and groups of which little is absorbed through the skin, an eye or an ear.
     var local: Set<String> = []
+    /// Medicines and groups that reveal a sensitive condition.
+    var sensitive: Set<String> = []
     /// Beginnings and endings of names, such as `cef-` and `-cillin`.
     var stems: [(stem: String, group: String)] = []
     var crossReactions: [Rule] = []

@@ -26,6 +26,15 @@ package struct SafetyHandler: RouteHandler {
         var check = try await RecordCheck(of: patient, reader)
         check.profile.gaps += try await reader.missing.members(asking: patient.row.record).map(
             \.sentence)
+        for name in try reader.missing.membersHoldingBackMedicines(of: patient.row.record) {
+            check.profile.gaps.append(
+                "\(name) has kept back a medicine. Ask the patient what they take, or request access."
+            )
+        }
+        for name in try reader.missing.membersWithholdingSensitive(of: patient.row.record) {
+            check.profile.gaps.append(
+                "Sensitive records at \(name), if there are any. Ask the patient.")
+        }
         if let fault = try formulary().fault { check.profile.gaps.append(fault) }
         return check
     }

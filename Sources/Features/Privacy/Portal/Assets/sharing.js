@@ -101,9 +101,11 @@ async function connect(form) {
 }
 
 /** Staff answer a request with a share for the requester. */
-async function share({ dataset }) {
-  const place = `/api/v1/shares?subject=${dataset.share}&requester=${dataset.requester}`;
-  const { handles, terms } = await (await post(place, "text/plain")).json();
+async function share(form) {
+  const { dataset } = form;
+  const query = new URLSearchParams(
+    [["subject", dataset.share], ["requester", dataset.requester], ...new FormData(form)]);
+  const { handles, terms } = await (await post(`/api/v1/shares?${query}`, "text/plain")).json();
   await stamp("sharing", 1, field(1, concat(
     field(1, unhex(dataset.grantee)), ...handles.map((handle) => field(2, unhex(handle))),
     field(3, "read"), field(4, "treat"), field(5, Number(dataset.until)), field(6, unhex(terms)))));

@@ -240,7 +240,9 @@ package final class ReleaseService: Sendable {
 
     private func decides(_ speaker: ConsentGrantor, about file: AskedFile) async throws -> Bool {
         guard !speaker.except.isEmpty else { return true }
-        return try await !records.index.mayHave(speaker.except, asAsked(file))
+        let asked = try await asAsked(file)
+        return try !records.index.mayHave(speaker.except, asked)
+            && !access.mayHave(speaker.except, asked.row.record)
     }
 
     /// Refuses where those who agreed do not suffice any more, or never did for this patient.

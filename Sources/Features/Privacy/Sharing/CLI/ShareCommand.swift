@@ -27,7 +27,8 @@ struct ShareOpenCommand: AsyncParsableCommand {
         commandName: "open",
         abstract: "Share all of a patient's records, including future ones, or a selection.",
         examples: """
-              cairn share open 41 --with Clinic
+              cairn share open 41 --with Clinic --preview
+              cairn share 41 --with Clinic --include all
               cairn share 41 --with Clinic --records Observation/7f3a,Condition/9c01
             """)
 
@@ -35,6 +36,13 @@ struct ShareOpenCommand: AsyncParsableCommand {
     @Option(name: .customLong("with"), help: "The other member: its name or id.") var member: String
     @Option(help: "Only these records and their files: Type/ID, comma-separated.")
     var records: String?
+    @Option(
+        help: """
+            Notes, files and uncoded records that would be kept back: Type/ID, comma-separated, \
+            or all that the preview does not mark.
+            """)
+    var include: String?
+    @Flag(help: "List the records that would be kept back, and share nothing.") var preview = false
     @Option(help: "The last day, such as 2027-06-30 (UTC). (default: no end date)")
     var until: String?
     @Option(help: "The purpose: \(SharePurpose.allCases.map(\.rawValue).joined(separator: ", ")).")
@@ -46,7 +54,7 @@ struct ShareOpenCommand: AsyncParsableCommand {
             throw ValidationError(
                 "\(purpose) is not a valid purpose; `cairn share open --help` lists them")
         }
-        _ = try (untilMs(), OptionList.parts(records))
+        _ = try (untilMs(), OptionList.parts(records), OptionList.parts(include))
     }
 
     private func untilMs() throws -> UInt64? {
@@ -63,16 +71,35 @@ struct ShareOpenCommand: AsyncParsableCommand {
         let untilMs = try untilMs()
         try await signing.server.withClient { client, wallet in
             let grantee = try await MemberLookup.find(member, client, signing.channel)
-            let prepared = try await client.prepareShare(subject: subject, records: names)
+            let prepared = try await client.prepareShare(
+                subject: subject, records: names, including: OptionList.parts(include),
+                withPreview: preview)
+            guard !preview else { return show(prepared) }
             let count = Counted.text(prepared.count, "record")
             let note = "sharing \(count) of \(prepared.subject) with \(grantee.name)"
             Output.error(TerminalText.escaped(note) + "\n")
+            if prepared.heldBack > 0 {
+                Output.error(
+                    "keeping back \(Counted.text(prepared.heldBack, "record")) with notes, files "
+                        + "or unknown terms; --preview lists them, and --include adds them\n")
+            }
             let command = SharingContractCommand.share(
                 prepared, with: grantee.id, purpose: purpose, untilMs: untilMs)
             let id = try await client.submit(
                 command.bytes, to: "sharing", wallet, channel: signing.channel)
             signing.output.tell("share \(id)", [("share", "\(id)")])
         }
+    }
+
+    private func show(_ prepared: PreparedShare) {
+        let heading =
+            "\(Counted.text(prepared.heldBack, "record")) would be kept back, besides any with a label"
+        signing.output.tell(
+            lines: [heading] + prepared.preview,
+            [
+                ("heldBack", "\(prepared.heldBack)"),
+                ("preview", prepared.preview.joined(separator: "\n")),
+            ])
     }
 }
 

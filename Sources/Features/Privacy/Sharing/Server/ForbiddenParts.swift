@@ -113,7 +113,7 @@ extension ShareSender {
         batch.share = share.share
         batch.withheld = forbidden.isAll
         batch.forbidden = forbidden.parts
-        batch.merged = share.merged
+        if share.hasMerged { batch.merged = share.merged }
         if !forbidden.parts.isEmpty {
             batch.withdrawn = try issues(
                 barredBy: forbidden.rules, in: given, through: share.height)

@@ -87,6 +87,10 @@ package final class ShareReceiver: Sendable {
         var list = WireShareProgressList()
         list.sealingKey = (try keys().first?.ownRecipient ?? []).field
         list.ledgerHeight = engine.head.tip.height
+        // A node refuses a message with a field that it does not know. Older ones have halted by
+        // the time that this version is active.
+        let isUnderstood = try ContractVersions.isActive(
+            Contracts.Name.members.rawValue, MemberKind.membersVersion, state.overlay)
         for (id, share) in shares
         where !share.isOver(atMs: clock())
             && refused.withLock({ $0[id].map { $0 <= .now } ?? true })
@@ -97,6 +101,7 @@ package final class ShareReceiver: Sendable {
             progress.share = id.bytes.field
             // Even an empty list tells the custodian that this node takes merged Patients.
             if !progress.hasMerged { progress.merged = WireMergedPatients() }
+            if !isUnderstood { progress.clearMerged() }
             progress.segments = arriving[id]?.segments ?? 0
             list.shares.append(progress)
         }
@@ -227,6 +232,8 @@ package final class ShareReceiver: Sendable {
         var kept = opened.kept
         kept.clearNote()
         kept.progress.segments = 0
+        kept.heldBack = Set(kept.heldBack + batch.heldBack.filter(SensitivityLabel.isClinical))
+            .sorted()
         if batch.file {
             if arrivals.isWhole, !kept.progress.files.isEmpty { kept.progress.files.removeFirst() }
         } else if arrivals.isWhole, !arriving.isLate(id) {

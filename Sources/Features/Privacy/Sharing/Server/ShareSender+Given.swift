@@ -1,5 +1,6 @@
 import BreakGlass
 import CairnKit
+import FoundationEssentials
 
 extension ShareSender {
     /// A share with its terms and its key.
@@ -13,6 +14,8 @@ extension ShareSender {
         let ring: Ring
         /// Whether the hand-over has an audit event.
         let isHanded: Bool
+        /// The records that a person has chosen, which go although they are unclassified.
+        let chosen: Set<Data>
         /// The most that anybody at the grantee may be allowed to read.
         var rule: AccessRule
         /// The patient's objections to parts of the share.
@@ -38,6 +41,7 @@ extension ShareSender {
             terms = try Wire.decode(
                 WireShareTerms.self, from: termsBytes, what: "terms",
                 limitBytes: WireLimit.intentBytes)
+            chosen = Set(terms.records + kept.included)
             patient = Identifier(kept.patient) ?? Identifier(terms.patient)
             guard let basis else {
                 var provision = AccessRule.Provision(.anyone)

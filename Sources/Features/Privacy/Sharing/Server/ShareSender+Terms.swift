@@ -21,11 +21,13 @@ extension ShareSender {
     ///   - subject: the patient's FHIR id, or the id of their record.
     ///   - names: `Type/id` or ids of records; none for all.
     ///   - requester: limits the share to this person, and to those who treat the patient there.
+    ///   - included: records that go although they are not known to be ordinary.
     /// - Throws: `NodeError`: `notFound`; `forbidden` for what another member keeps;
     ///   `unprocessable` for another patient's record.
-    package func prepare(subject: String, records names: [String], for requester: Identifier? = nil)
-        throws -> Prepared
-    {
+    package func prepare(
+        subject: String, records names: [String], for requester: Identifier? = nil,
+        including included: Set<Identifier> = []
+    ) throws -> Prepared {
         let scope = try SharedScope(of: subject, records: names, in: records)
         try table.sweep(vault.keystore)
         var terms = scope.terms
@@ -39,6 +41,7 @@ extension ShareSender {
             var kept = WireKeptTerms()
             kept.terms = Wire.encode(terms).field
             kept.madeMs = clock()
+            kept.included = included.sorted().map(\.bytes.field)
             kept.handle = handle.bytes.field
             try vault.keystore.keep(kept, under: grant)
             return Prepared(

@@ -63,6 +63,12 @@ extension ShareSender {
                 if try isOwn(one.row.record), !barred.causes.contains(one.row.record) {
                     next = try await self.part(
                         of: one, given, subject, progress, isFirst: batch.versions.isEmpty)
+                    if next?.version == nil, progress.hasMerged,
+                        !batch.heldBack.contains(one.row.type),
+                        try tellsOfHoldingBack(one.row, given)
+                    {
+                        batch.heldBack.append(one.row.type)
+                    }
                     var gone = try await removed(by: one, given, from: subject)
                     batch.withdrawn += gone
                     if next?.isWithdrawn == true { gone.append(one.row.record.bytes.field) }
@@ -225,7 +231,8 @@ extension ShareSender {
         guard let newest = try records.index.found(record: row.record),
             newest.data.subject == stored.sidecar.patient, try reaches(given, newest),
             try records.moves.formerPatient(shownIn: stored) == nil,
-            try !isOpposed(stored, of: newest.data, given)
+            try !isOpposed(stored, of: newest.data, given),
+            try !isScreenedOut(stored, of: newest.data, by: given)
         else { return false }
         return try mayReach(given, row, stored, as: newest.data.sensitivity(of: stored.sidecar))
     }
@@ -235,11 +242,19 @@ extension ShareSender {
     /// of a patient would send and withdraw a record in turns, for ever.
     func reaches(_ given: Given, _ newest: FoundRecord) throws -> Bool {
         let data = newest.data
-        // A Patient and a deletion have no clinical date.
-        let hasTime = data.type != "Patient" && !newest.row.deleted
+        return try reaches(given, data, as: data.sensitivity, isDated: !newest.row.deleted)
+            && !isScreenedOut(data, by: given)
+    }
+
+    /// Whether the share's rule and the objections let a record with this label through.
+    ///
+    /// - Parameter isDated: false for a deletion. A Patient has no clinical date either.
+    func reaches(_ given: Given, _ data: AccessedData, as label: Choice<Sensitivity>, isDated: Bool)
+        throws -> Bool
+    {
         let contexts = given.rule.namesContexts ? try records.contexts.ids(of: data) : []
-        return given.mayReach(
-            data.record, in: contexts, data.sensitivity, dataMs: hasTime ? data.dataMs : nil)
+        let hasTime = isDated && data.type != "Patient"
+        return given.mayReach(data.record, in: contexts, label, dataMs: hasTime ? data.dataMs : nil)
     }
 
     /// The same check with a given label: sensitive data and data outside the share's period are
@@ -263,9 +278,8 @@ extension ShareSender {
 
     private func covers(_ given: Given, _ record: Identifier) throws -> Bool {
         guard let data = try records.index.found(record: record)?.data,
-            given.mayReach(
-                record, in: given.rule.namesContexts ? try records.contexts.ids(of: data) : [],
-                data.sensitivity, dataMs: data.type == "Patient" ? nil : data.dataMs)
+            try reaches(given, data, as: data.sensitivity, isDated: true),
+            try !isScreenedOut(data, by: given)
         else { return false }
         guard given.records.isEmpty else { return given.records.contains(record) }
         return try records.index.subject(of: record).map(subjects(of: given).contains) == true

@@ -1,5 +1,6 @@
 import CairnKit
 import Releases
+import Sharing
 
 /// What each party can do on the page of an access request.
 extension PortalHandler {
@@ -41,14 +42,14 @@ extension PortalHandler {
     }
 
     /// What the caller can do about a request.
-    func answering(_ named: NamedRequest) throws -> PageSection {
+    func answering(_ named: NamedRequest) async throws -> PageSection {
         let request = named.request
         guard request.answer == nil, !named.isExpired else { return closed(named) }
         let granting =
             switch named.seen.party {
             case .requester: try waiting(named)
             case .patient: try consenting(named)
-            case .staff: sharing(named)
+            case .staff: try await sharing(named)
             case .approver: approving(named)
             }
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
@@ -111,8 +112,8 @@ extension PortalHandler {
         return Self.signingForm(
             ReleaseContractCommand.answer(asked.id, agrees: true, reason: "agreed").bytes,
             "You sign: \(named.requester), and nobody else at \(named.grantee), may see this "
-                + "patient's records for \(RecordsRequests.accessDays) days, except sensitive "
-                + "ones.",
+                + "patient's records for \(RecordsRequests.accessDays) days, except notes, "
+                + "files, and uncoded or sensitive ones.",
             button: "Sign and approve")
     }
 
@@ -128,7 +129,43 @@ extension PortalHandler {
         }
     }
 
-    private func sharing(_ named: NamedRequest) -> PageSection {
+    /// Most records that the page offers, so that the choice fits into a URL.
+    private static let offeredMax = 50
+
+    /// Boxes for the records that the share would keep back.
+    private func choosing(for patient: VersionRow) async throws -> PageSection {
+        let preview = try SharePreview(of: patient, reader)
+        let items = try await preview.items(atMost: Self.offeredMax)
+        let older = preview.records.count - items.count
+        return { html in
+            guard !items.isEmpty else { return }
+            html.element("fieldset") { html in
+                html.element("legend", "Notes, files and uncoded entries go only if you tick them")
+                for item in items {
+                    let reference = item.row.reference
+                    html.element("label", [("class", "option")]) { html in
+                        html.void(
+                            "input",
+                            [("type", "checkbox"), ("name", "include"), ("value", reference)])
+                        html.element("span") { html in
+                            html.element(
+                                "a", [("href", "/patients/\(patient.fhirID)/records/\(reference)")],
+                                FHIRTime.date(item.row.lastUpdatedMs))
+                            html.text(": " + item.summary)
+                            if item.looksSensitive { html.element("strong", " May be sensitive.") }
+                        }
+                    }
+                }
+                let rest = older > 0 ? "\(older) older ones are" : "Those written later are"
+                html.element(
+                    "p", [("class", "quiet")],
+                    "\(rest) kept back. With the patient's consent to everything, all go.")
+            }
+        }
+    }
+
+    private func sharing(_ named: NamedRequest) async throws -> PageSection {
+        let choosing = try await choosing(for: named.row)
         let days = RecordsRequests.accessDays
         let untilMs = clock() + Duration.days(days).ms
         return { html in
@@ -145,6 +182,7 @@ extension PortalHandler {
                     "You sign: \(named.requester), and those who treat the patient at "
                         + "\(named.grantee), may see this patient's records for \(days) days, "
                         + "except sensitive ones. The patient is notified and can object.")
+                choosing(&html)
                 html.element("button", [("class", "first")], "Sign and share")
             }
         }

@@ -108,14 +108,14 @@ extension PortalHandler {
     /// GET /access-requests/{id}
     func requestPage() async throws -> Response {
         let named = try await named(request())
-        let answering = try answering(named)
+        let answering = try await answering(named)
         var facts = [(localized("Reason"), named.request.reason)]
         if let asked = named.seen.approvals, named.request.answer != .declined {
             let days = RecordsRequests.accessDays
             facts += [
                 (
                     "Approval covers",
-                    "All records except sensitive ones, for the requester alone, for \(days) days"
+                    "Coded records except sensitive ones, for the requester alone, for \(days) days"
                 ),
                 ("Approvers", try SignaturePolicy(asked.entry.policy.policy).words),
                 ("Approvals", try await releaseNames.standing(of: asked)),

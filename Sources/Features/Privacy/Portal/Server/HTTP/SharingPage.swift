@@ -225,7 +225,9 @@ extension HTML {
     mutating func sensitiveOption() {
         element("label", [("class", "option")]) { html in
             html.void("input", [("name", "sensitive"), ("type", "checkbox")])
-            html.text(localized("Also allow sensitive records, such as mental health or HIV"))
+            html.text(
+                localized(
+                    "Also allow notes, files and sensitive records, such as mental health or HIV"))
         }
     }
 

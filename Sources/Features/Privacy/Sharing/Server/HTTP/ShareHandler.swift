@@ -44,7 +44,7 @@ struct ShareHandler: RouteHandler {
     }
 
     /// Stores the terms of a share that somebody is about to sign.
-    func prepare() throws -> StoredShareTerms {
+    func prepare() async throws -> StoredShareTerms {
         try call.body.requireNone()
         guard let subject = try parameters.value("subject") else {
             throw NodeError(
@@ -64,13 +64,31 @@ struct ShareHandler: RouteHandler {
             }
             return id
         }
+        let choice = try parameters.rest.filter { $0.name == "include" }.map(\.value)
+        guard names.isEmpty || choice.isEmpty else {
+            throw NodeError(
+                .badRequest, "include is for a share of all of a patient's records",
+                hint: "a share that lists its records sends each of them")
+        }
+        let preview = names.isEmpty ? try SharePreview(of: patient, reader) : nil
+        let included = try await preview?.chosen(choice) ?? []
         let prepared = try node.sharing.sender.prepare(
-            subject: subject, records: names, for: requester)
+            subject: subject, records: names, for: requester, including: included)
+        let heldBack = (preview?.records.count ?? 0) - included.count
+        let items =
+            try parameters.value("preview") == "true" ? try await preview?.items() ?? [] : nil
         let patients = try [patient] + records.index.merged(with: patient).map(\.row)
         return StoredShareTerms(
             handles: prepared.handles.map(\.description), terms: "\(prepared.terms)",
             subject: prepared.reference,
             records: names.isEmpty
-                ? try patients.map(lookup.count(ofPatient:)).reduce(0, +) : prepared.count)
+                ? try patients.map(lookup.count(ofPatient:)).reduce(0, +) - heldBack
+                : prepared.count,
+            heldBack: heldBack,
+            preview: items?.filter { !included.contains($0.row.record) }.map {
+                .init(
+                    record: $0.row.reference, summary: $0.summary, looksSensitive: $0.looksSensitive
+                )
+            })
     }
 }

@@ -21,8 +21,14 @@ struct ShareList: Codable, APIDescribed {
 }
 
 struct StoredShareTerms: Codable, APIDescribed {
+    struct HeldRecord: Codable {
+        let record, summary: String
+        let looksSensitive: Bool
+    }
+
     static let schemaName: String? = "PreparedShare"
     let handles: [String]
     let terms, subject: String
-    let records: Int
+    let records, heldBack: Int
+    let preview: [HeldRecord]?
 }

@@ -28,8 +28,17 @@ extension SharingFeature: EndpointProvider {
                             "A person at the grantee. Only they and those who treat the patient "
                             + "there can then read.",
                         schema: APISchema.id),
+                    .init(
+                        name: "include",
+                        summary:
+                            "Type/id of a note, file or uncoded record that would be kept back; "
+                            + "repeat for each. `all` takes those without `looksSensitive`.",
+                        schema: APISchema.string),
+                    .init(
+                        name: "preview", summary: "`true` lists the records that are kept back.",
+                        schema: APISchema.string),
                 ], status: .created, problems: [404, 410, 413, 422, 503, 507]
-            ) { try ShareHandler($0).prepare() },
+            ) { try await ShareHandler($0).prepare() },
             DepartureHandler.endpoint,
         ] + TheftHandler.endpoints
 

@@ -1,0 +1,94 @@
+package import CairnKit
+
+/// The records that a share of a whole patient leaves out until somebody includes them: notes,
+/// files and unknown terms. It has only those that the reader may read, and none with a label.
+package struct SharePreview: Sendable {
+    /// One record, with the words by which somebody can judge it.
+    package struct Item: Sendable {
+        package let row: VersionRow
+        /// Its unclassified parts, such as `note "Lives alone"`.
+        package let summary: String
+        /// Whether it has a sensitive keyword, or a medicine that is not known to be ordinary.
+        package let looksSensitive: Bool
+    }
+
+    /// The newest first.
+    package let records: [FoundRecord]
+    private let reader: RecordReader
+
+    private static let excerptMax = 300
+
+    /// Lists the records of a Patient and of those merged with it.
+    package init(of patient: VersionRow, _ reader: RecordReader) throws {
+        self.reader = reader
+        let index = reader.records.index
+        let subjects =
+            try [index.subject(of: patient.record)]
+            + index.merged(with: patient).map(\.data.subject)
+        records = try subjects.compactMap(\.self).flatMap(index.found(ofSubject:)).filter {
+            // An import's original repeats records, and holds whatever else the sender sent. A
+            // guardianship counts only here.
+            try !$0.row.deleted && !["Provenance", "RelatedPerson"].contains($0.row.type)
+                && $0.data.share == nil
+                && $0.data.sensitivity.isEmpty && reader.access.isUnclassified($0.data)
+                && reader.mayRead($0)
+        }
+        .sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }
+    }
+
+    /// Opens the newest records, which counts as reading them.
+    package func items(atMost count: Int = .max) async throws -> [Item] {
+        var items: [Item] = []
+        for found in records.prefix(count) where try reader.authorize(.opening, found) {
+            let parts = try await reader.access.unclassified(in: reader.opened(found.row))
+            items.append(
+                Item(
+                    row: found.row, summary: parts.map(Self.describe).joined(separator: "; "),
+                    looksSensitive: parts.contains(where: looksSensitive)))
+        }
+        return items
+    }
+
+    /// The records that a choice stands for. `all` leaves out those that look sensitive.
+    ///
+    /// - Parameter names: `Type/id`, or `all`.
+    /// - Throws: `NodeError.unprocessable` for a record that is not in the preview.
+    func chosen(_ names: [String]) async throws -> Set<Identifier> {
+        let known = Dictionary(records.map { ($0.row.reference, $0.row.record) }) { one, _ in one }
+        var chosen = Set<Identifier>()
+        if names.contains("all") {
+            chosen.formUnion(try await items().filter { !$0.looksSensitive }.map(\.row.record))
+        }
+        for name in names where name != "all" {
+            guard let record = known[name] else {
+                throw NodeError(
+                    .unprocessable, "\(name) is not among the records that this share keeps back",
+                    hint: "the preview lists them; a sensitive record needs the patient's consent")
+            }
+            chosen.insert(record)
+        }
+        return chosen
+    }
+
+    private func looksSensitive(_ part: Unclassified) -> Bool {
+        switch part {
+        case .text(let text), .file(let text), .term(let text, _, _):
+            !reader.records.sensitivity.classes(ofText: text).isEmpty
+        // It is unknown or sensitive, or it would not be here.
+        case .medicine, .medication: true
+        }
+    }
+
+    private static func describe(_ part: Unclassified) -> String {
+        let (kind, text) =
+            switch part {
+            case .text(let text): ("note", text)
+            case .file(let title): ("file", title)
+            case .term(let text, _, let code): text.isEmpty ? ("code", code) : ("text", text)
+            case .medicine(let name, _): ("medicine", name)
+            case .medication(let id): ("medicine", "Medication/\(id)")
+            }
+        let excerpt = text.count > excerptMax ? String(text.prefix(excerptMax)) + "…" : text
+        return text.isEmpty ? kind : "\(kind) \"\(excerpt)\""
+    }
+}

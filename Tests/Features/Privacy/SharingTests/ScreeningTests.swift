@@ -1,0 +1,257 @@
+import ClientKit
+import Contracts
+import FHIR
+import FeatureKit
+import Identity
+import LedgerCore
+import RecordStore
+import TestSupport
+import Testing
+import Vault
+
+@testable import NodeTestSupport
+
+/// With default rules, only what is known to be ordinary reaches another member or a limited
+/// guardian by itself.
+@Suite("Screening at the boundary", .features, .timeLimit(.minutes(10)))
+struct ScreeningTests {
+    private static let hypertension =
+        #"{"coding":[{"system":"http://hl7.org/fhir/sid/icd-10","code":"I10"}]}"#
+    private static let glucose = #"{"coding":[{"system":"http://loinc.org","code":"2345-7"}]}"#
+    private static let order = #""status":"active","intent":"order""#
+
+    /// No keyword matches these.
+    private static let secrets = [
+        "сіз АИТВ жұқтырғансыз", "seropositiva desde marzo", "寝不足でうつ気味", "on the pill again",
+        "Entzugsklinik seit Mai",
+    ]
+    private static let brands = ["Microgynon 30", "Zoloft 50 mg tablets", "Subutex", "Dovato"]
+
+    /// Records with a place for text, at `@`.
+    private static let places: [(type: String, elements: String)] = [
+        ("Condition", #""code":{"text":"@"}"#),
+        ("Condition", #""code":\#(hypertension.dropLast()),"text":"@"}"#),
+        ("Condition", #""code":\#(hypertension),"evidence":[{"detail":[{"display":"@"}]}]"#),
+        ("Condition", #""code":\#(hypertension),"meta":{"tag":[{"code":"7","display":"@"}]}"#),
+        ("Condition", #""code":\#(hypertension),"note":[{"text":"@"}]"#),
+        ("Condition", #""code":\#(hypertension),"onsetString":"@""#),
+        ("Condition", #""code":\#(hypertension),"evidence":[{"code":[{"text":"@"}]}]"#),
+        ("Condition", #""code":{"coding":[{"system":"urn:example","code":"7","display":"@"}]}"#),
+        (
+            "Condition",
+            #""code":{"text":"@","coding":[{"code":"OTH","system":"#
+                + #""http://terminology.hl7.org/CodeSystem/v3-NullFlavor"}]}"#
+        ),
+        (
+            "Condition",
+            #""code":\#(hypertension),"extension":[{"url":"urn:example","valueString":"@"}]"#
+        ),
+        (
+            "Condition",
+            #""code":\#(hypertension),"text":{"status":"additional","#
+                + #""div":"<div xmlns=\"http://www.w3.org/1999/xhtml\">@</div>"}"#
+        ),
+        ("Observation", #""status":"final","code":\#(glucose),"valueString":"@""#),
+        (
+            "Observation",
+            #""status":"final","code":\#(glucose),"component":[{"code":{"text":"@"}}]"#
+        ),
+        ("DiagnosticReport", #""status":"final","code":\#(glucose),"conclusion":"@""#),
+        (
+            "DocumentReference",
+            #""status":"current","content":[{"attachment":{"title":"@","#
+                + #""contentType":"text/plain","data":"aGk="}}]"#
+        ),
+        ("Communication", #""status":"completed","payload":[{"contentString":"@"}]"#),
+        ("Encounter", #""status":"finished","class":{"code":"AMB"},"reasonCode":[{"text":"@"}]"#),
+        ("MedicationRequest", order + #","medicationCodeableConcept":{"text":"@"}"#),
+        ("MedicationRequest", order + #","medicationCodeableConcept":{"text":"Amoxil @"}"#),
+        (
+            "MedicationRequest",
+            order + #","medicationCodeableConcept":{"text":"Amoxil"},"#
+                + #""reasonReference":[{"display":"@"}]"#
+        ),
+        (
+            "MedicationRequest",
+            order + ##","medicationReference":{"reference":"#m"},"contained":"##
+                + #"[{"resourceType":"Medication","id":"m","code":{"text":"@"}}]"#
+        ),
+    ]
+
+    private struct Stage {
+        let hospital, clinic: TestMember
+        let patient, mother, sharer, doctor: TestPerson
+
+        init(_ network: TestNetwork) async throws {
+            hospital = network[0]
+            clinic = network[1]
+            patient = try await hospital.enrolPatient("ada")
+            mother = try await hospital.enrol(.guardian)
+            sharer = try await hospital.enrol(.practitioner)
+            doctor = try await clinic.enrol(.practitioner)
+            try await hospital.put(
+                "RelatedPerson", "mother",
+                mother.identifier + #","patient":{"reference":"Patient/ada"},"relationship":"#
+                    + #"[{"coding":[{"code":"MTH"}]}],"period":{"end":"2099-12-31"},"extension":"#
+                    + #"[{"url":"urn:cairn:guardian-scope","#
+                    + #""extension":[{"url":"except","valueCode":"sex"}]}]"#)
+        }
+
+        func write(_ type: String, _ id: String, _ elements: String) async throws -> Written {
+            let link = type == "AllergyIntolerance" ? "patient" : "subject"
+            let record = try await hospital.put(
+                type, id, #","\#(link)":{"reference":"Patient/ada"},"# + elements)
+            return Written(name: "\(type)/\(id)", copy: "/fhir/\(type)/\(record)")
+        }
+
+        /// Shares as the console and the command line do.
+        @discardableResult func share(_ query: String = "") async throws -> JSONView {
+            let prepared = try await sharer.post("/api/v1/shares?subject=ada" + query).json
+            var command = WireSharingCommand()
+            command.share.grantee = clinic.id.bytes.field
+            command.share.handles = try prepared.items("handles").map {
+                try #require($0.string.flatMap(Hex.decode)).field
+            }
+            command.share.operations = ["read"]
+            command.share.purpose = "treat"
+            command.share.terms = try #require(prepared.at("terms").flatMap(Hex.decode)).field
+            try await sharer.stamp("sharing", Wire.encode(command))
+            return prepared
+        }
+
+        /// Waits until all that was written so far has had its turn.
+        func drain() async throws {
+            let last = try await write(
+                "Condition", "\(Identifier.random())", #""code":\#(hypertension)"#)
+            try await doctor.wait(last.copy, for: "I10")
+        }
+
+        func check(_ medicine: String) async throws -> TestReply {
+            let copy = try hospital.node.records.row(named: "ada", type: "Patient").record
+            return try await doctor.post(
+                "/api/v1/prescriptions/check",
+                json: #"{"patient":"\#(copy)","medicine":"\#(medicine)"}"#)
+        }
+    }
+
+    private struct Written {
+        let name, copy: String
+        var record: String { String(copy.split(separator: "/")[2]) }
+        var own: String { "/fhir/" + name }
+    }
+
+    private func withStage(_ body: (Stage) async throws -> Void) async throws {
+        try await TestNetwork.$hasDefaultRules.withValue(true) {
+            try await TestNetwork.with(["Hospital", "Clinic"]) { try await body(Stage($0)) }
+        }
+    }
+
+    @Test func unknownTextStaysWhereverItIsWritten() async throws {
+        try await withStage { stage in
+            try await stage.share()
+            var hidden: [(Written, String)] = []
+            for await one in Soak.cases(usual: Self.places.count, long: 400) {
+                var random = one.random
+                let (type, elements) = Self.places[one.number % Self.places.count]
+                let secret = try #require(Self.secrets.randomElement(using: &random))
+                let written = try await stage.write(
+                    type, "r\(one.number)", elements.replacing("@", with: secret))
+                hidden.append((written, "\(one)"))
+            }
+            for (place, brand) in Self.brands.enumerated() {
+                let elements = Self.order + #","medicationCodeableConcept":{"text":"\#(brand)"}"#
+                hidden.append(
+                    (try await stage.write("MedicationRequest", "b\(place)", elements), brand))
+            }
+            let miscoded =
+                #","medicationCodeableConcept":{"text":"Seroquel 300 mg","#
+                + #""coding":[{"system":"http://www.whocc.no/atc","code":"N02BE01"}]}"#
+            hidden.append(
+                (try await stage.write("MedicationRequest", "atc", Self.order + miscoded), "ATC"))
+            let ordinary = [
+                try await stage.write(
+                    "MedicationRequest", "warfarin",
+                    Self.order + #","medicationCodeableConcept":{"text":"Warfarin 5 mg tablet"},"#
+                        + #""reasonCode":[{"text":"atrial fibrillation"}],"#
+                        + #""dosageInstruction":[{"text":"1 tablet daily"}]"#),
+                try await stage.write(
+                    "Observation", "result",
+                    #""status":"final","code":\#(Self.glucose),"valueString":"Negative""#),
+                try await stage.write(
+                    "AllergyIntolerance", "abacavir",
+                    #""code":{"coding":[{"system":"http://www.whocc.no/atc","code":"J05AF06"}]},"#
+                        + #""note":[{"text":"Rash"}]"#),
+            ]
+            try await stage.drain()
+            for (written, why) in hidden {
+                #expect(try await stage.doctor.get(written.copy).status == 404, "\(why)")
+                #expect(try await stage.mother.get(written.own).status == 404, "\(why)")
+                #expect(try await stage.patient.get(written.own).status == 200, "\(why)")
+            }
+            for written in ordinary {
+                #expect(try await stage.doctor.get(written.copy).status == 200, "\(written.name)")
+                #expect(try await stage.mother.get(written.own).status == 200, "\(written.name)")
+            }
+            #expect(try await stage.mother.find("Condition?patient=ada").count == 1)
+            let inbox = try await stage.mother.get("/api/v1/inbox").text
+            #expect(inbox.contains(ordinary[0].record), "\(inbox)")
+            #expect(hidden.filter { inbox.contains($0.0.record) }.map(\.1) == [])
+            let report = try await stage.check("fluconazole")
+            #expect(
+                report.shows(
+                    "interaction", "only part", "kept back a medicine", "Sensitive records"),
+                "\(report.text)")
+
+            try await stage.patient.consent(about: "ada", toAll: stage.clinic)
+            for (written, _) in hidden { try await stage.doctor.wait(written.copy, for: "subject") }
+            let whole = try await stage.check("fluconazole").text
+            #expect(
+                !whole.contains("only part") && !whole.contains("Sensitive records"), "\(whole)")
+        }
+    }
+
+    @Test func aNoteWithdrawsTheCopyAndATickSendsIt() async throws {
+        try await withStage { stage in
+            let coded = #""code":\#(Self.hypertension)"#
+            let problem = try await stage.write("Condition", "bp", coded)
+            try await stage.share()
+            try await stage.doctor.wait(problem.copy, for: "I10")
+            #expect(try await !stage.check("fluconazole").shows("only part"))
+            _ = try await stage.write(
+                "Condition", "bp", coded + #","note":[{"text":"Lives alone"}]"#)
+            let telling = try await stage.write(
+                "Condition", "told", coded + #","note":[{"text":"She is HIV positive"}]"#)
+            try await stage.drain()
+            #expect(try await stage.doctor.get(problem.copy).status != 200)
+
+            // The note is gone from the newest version, but not from the history.
+            let edited = try await stage.write(
+                "Condition", "old", coded + #","note":[{"text":"x"}]"#)
+            _ = try await stage.write("Condition", "old", coded)
+            try await stage.drain()
+            for (person, path) in [(stage.mother, edited.own), (stage.doctor, edited.copy)] {
+                #expect(try await person.get(path).status == 200)
+                #expect(try await person.get(path + "/_history/1").status == 404)
+            }
+
+            let preview = try await stage.sharer.post("/api/v1/shares?subject=ada&preview=true")
+            #expect(preview.shows("Lives alone", "HIV positive"), "\(preview.text)")
+            let wrong = try await stage.sharer.post(
+                "/api/v1/shares?subject=ada&include=Patient/ada")
+            #expect(wrong.status == 422)
+            #expect(try await stage.share("&include=all")["heldBack"]?.numberText == "1")
+            try await stage.doctor.wait(problem.copy, for: "Lives alone")
+            try await stage.drain()
+            #expect(try await stage.doctor.get(telling.copy).status == 404)
+            try await stage.share("&include=" + telling.name)
+            try await stage.doctor.wait(telling.copy, for: "HIV positive")
+
+            // A consent to a class brings the medicines that have its label.
+            let medicine = try await stage.write(
+                "MedicationRequest", "prep",
+                Self.order + #","medicationCodeableConcept":{"text":"Truvada"}"#)
+            try await stage.patient.consent(about: "ada", toAll: stage.clinic, label: "HIV")
+            try await stage.doctor.wait(medicine.copy, for: "Truvada")
+        }
+    }
+}
