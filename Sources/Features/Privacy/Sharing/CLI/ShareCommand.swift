@@ -93,7 +93,8 @@ struct ShareOpenCommand: AsyncParsableCommand {
 
     private func show(_ prepared: PreparedShare) {
         let heading =
-            "\(Counted.text(prepared.heldBack, "record")) would be kept back, besides any with a label"
+            Counted.text(prepared.heldBack, "record")
+            + " would be kept back, besides any with a label"
         signing.output.tell(
             lines: [heading] + prepared.preview,
             [

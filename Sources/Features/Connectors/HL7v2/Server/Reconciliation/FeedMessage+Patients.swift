@@ -48,8 +48,8 @@ extension FeedMessage {
             {
                 step.followUp(
                     "apart \(prior.reference)",
-                    "the sender merges \(prior.reference) into this patient, but staff have unlinked "
-                        + "the two; merge them yourself if they are one person")
+                    "the sender merges \(prior.reference) into this patient, but staff have "
+                        + "unlinked the two; merge them yourself if they are one person")
                 continue
             }
             let former = identifiers.filter {
