@@ -97,7 +97,7 @@ struct SharingParty: Sendable {
     ) throws -> [UInt8] {
         // As a clinician who ticks the whole preview.
         let patient = try self.records.row(named: subject, type: "Patient")
-        let ticked = try SharePreview(of: patient, reader).records.map(\.row.record)
+        let ticked = try SharePreview(of: patient, reader).records.map(\.row.locator)
         let prepared = try node.sharing.sender.prepare(
             subject: subject, records: records, for: requester, including: Set(ticked))
         var command = WireSharingCommand()

@@ -40,6 +40,8 @@ package struct MissingMember: Sendable, Hashable {
         case notShared
         /// The reader has some records, such as an order, but no access to the whole.
         case partlyShared
+        /// The reader has all but notes, files or unknown terms. No allergy is missing.
+        case screened
         case unreachable
         /// Nothing is known of it, because the reader may not ask it about this patient.
         case notAsked
@@ -66,7 +68,7 @@ package struct MissingMember: Sendable, Hashable {
     package var sentence: String {
         switch reason {
         case .notShared: "\(name) may hold records that are not shared with you."
-        case .partlyShared: "\(name) has shared only part of its records with you."
+        case .partlyShared, .screened: "\(name) has shared only part of its records with you."
         case .unreachable:
             "\(name) did not answer in time. Its records may be missing or out of date."
         case .notAsked: "\(name) was not asked. It may hold records of this patient."
@@ -130,8 +132,7 @@ package struct MissingMemberFinder: Sendable {
         for case (let member?, let patients) in Dictionary(grouping: copies, by: access.custodian) {
             let gap = try gap(in: patients, of: member)
             // A copy that stands alone does not pass for the whole record.
-            let isPlain = try person.links.isEmpty && !patients.contains(where: isScreened)
-            gaps[member] = isPlain && gap?.reason == .partlyShared ? nil : gap
+            gaps[member] = person.links.isEmpty && gap?.reason == .partlyShared ? nil : gap
         }
         for other in inquiries.flatMap(\.opened)
         where !person.patients.contains(where: { $0.row.record == other.record }) {
@@ -244,15 +245,18 @@ package struct MissingMemberFinder: Sendable {
         if isSilent || reader.withheldCopies != nil {
             return (.unreachable, patients.first?.row.record)
         }
-        return try patients.first { patient in
+        let partial = try patients.first { patient in
             // A duplicate that the member merged has records too, which may not have come.
             for entry in try reader.records.index.ask({ try $0.entries(patient.row.record) }) {
                 guard entry.parameter == "link", case .reference("Patient"?, let id) = entry.value
                 else { continue }
                 if try reader.referenced(type: "Patient", id: id) == nil { return true }
             }
-            return try !readsWholeRecord(of: patient)
-        }.map { (.partlyShared, $0.row.record) }
+            return try !isInEmergency(patient) && wholeShares(of: patient).isEmpty
+        }
+        if let partial { return (.partlyShared, partial.row.record) }
+        return try patients.first { try !typesHeldBack(of: $0).isEmpty }
+            .map { (.screened, $0.row.record) }
     }
 }
 
@@ -276,32 +280,20 @@ extension MissingMemberFinder {
     package func membersHoldingBackMedicines(of patient: Identifier) throws -> [String] {
         var gaps: [Identifier: Gap] = [:]
         for copy in try reader.combined(patient).patients {
-            guard let member = access.custodian(of: copy), try !readsWholeRecord(of: copy) else {
-                continue
-            }
-            let types = try wholeShares(of: copy).flatMap(typesHeldBack)
-            if types.contains(where: { $0.hasPrefix("Medication") }) {
-                gaps[member] = (.partlyShared, nil)
-            }
+            guard let member = access.custodian(of: copy),
+                try typesHeldBack(of: copy).contains(where: { $0.hasPrefix("Medication") })
+            else { continue }
+            gaps[member] = (.screened, nil)
         }
         return try named(gaps).map(\.name)
     }
 
-    private func readsWholeRecord(of patient: FoundRecord) throws -> Bool {
-        try isInEmergency(patient) || wholeShares(of: patient).contains { try !holdsBack($0) }
-    }
-
-    /// Whether the caller would read the whole record, but for what is not known to be ordinary.
-    private func isScreened(_ patient: FoundRecord) throws -> Bool {
-        try wholeShares(of: patient).contains(where: holdsBack)
-    }
-
-    private func holdsBack(_ share: Digest) throws -> Bool {
-        try !typesHeldBack(share).isEmpty
-    }
-
-    private func typesHeldBack(_ share: Digest) throws -> [String] {
-        try reader.records.vault.keystore.kept(share)?.heldBack ?? []
+    /// The types of which each of the caller's shares of the whole record has left something out.
+    private func typesHeldBack(of patient: FoundRecord) throws -> Set<String> {
+        guard try !isInEmergency(patient) else { return [] }
+        let keystore = reader.records.vault.keystore
+        let each = try wholeShares(of: patient).map { Set(try keystore.kept($0)?.heldBack ?? []) }
+        return each.reduce(each.first ?? []) { $0.intersection($1) }
     }
 
     private func isInEmergency(_ patient: FoundRecord) throws -> Bool {

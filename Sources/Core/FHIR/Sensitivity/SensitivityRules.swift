@@ -11,11 +11,13 @@ enum SensitivityRules {
 
     /// Takes the place of a class in a rule that declares codes or texts to be harmless.
     static let ordinary = "ordinary"
-    /// Results that say nothing beyond the test's own code.
+    /// Results that say nothing beyond the test's own code, and the console's kinds of visit.
     static let ordinaryWords = """
         abnormal absent detected high low negative no no_growth non-reactive normal not_detected \
         positive present reactive trace yes \
-        a_positive a_negative b_positive b_negative ab_positive ab_negative o_positive o_negative
+        a_positive a_negative b_positive b_negative ab_positive ab_negative o_positive \
+        o_negative appointment remote_appointment outpatient_visit remote_visit emergency_visit \
+        inpatient_stay home_visit
         """
 
     /// Pseudo code systems for matching resource types, references and display texts.

@@ -108,7 +108,9 @@ private struct UnclassifiedWalk {
                     && ["code", "itemCodeableConcept"].contains(name)
             if isMedicine {
                 visit(medicine: concept)
-            } else if name == "reasonCode" || name == "code" && parent.name == "Condition" {
+            } else if ["reasonCode", "valueCodeableConcept"].contains(name)
+                || name == "code" && ["Condition", "Procedure"].contains(parent.name)
+            {
                 visit(diagnosis: concept)
             } else {
                 visit(codings: concept.codings, text: concept.text)
@@ -163,7 +165,7 @@ private struct UnclassifiedWalk {
         parts.append(.term(name, system: coding?.system ?? "", code: coding?.code ?? ""))
     }
 
-    /// People type what they like beside a diagnosis code.
+    /// People type what they like beside the code of a diagnosis, a procedure or a finding.
     private mutating func visit(diagnosis concept: CodeableConceptView) {
         func words(_ text: String) -> [Substring] {
             SensitivityWords.key(text).split(separator: " ")

@@ -888,7 +888,7 @@ package nonisolated struct WireKeptTerms: Sendable {
   /// a receipt says that records went out under them
   package var handed: Bool = false
 
-  /// 16 bytes each: unclassified records that whoever shared has chosen
+  /// 16 bytes each: locators of the unclassified versions that were chosen
   package var included: [Data] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()

@@ -135,7 +135,6 @@ struct LaterConsentTests {
         var draft = ConsentDraft()
         draft.grantee = clinic.member
         draft.provision.role = Role.practitioner.rawValue
-        // A letter may be of any class.
         draft.provision.sensitivity = Choice<Sensitivity>.all.codes
         let first = try await Self.giveTwice(draft, ada)
         try await Self.wait("the doctor reads", for: [doctor], copies + [excepted], areRead: true)

@@ -52,6 +52,7 @@ struct ScreeningTests {
                 + #""div":"<div xmlns=\"http://www.w3.org/1999/xhtml\">@</div>"}"#
         ),
         ("Observation", #""status":"final","code":\#(glucose),"valueString":"@""#),
+        ("Procedure", #""status":"completed","code":\#(hypertension.dropLast()),"text":"@"}"#),
         (
             "Observation",
             #""status":"final","code":\#(glucose),"component":[{"code":{"text":"@"}}]"#
@@ -175,6 +176,10 @@ struct ScreeningTests {
                         + #""reasonCode":[{"text":"atrial fibrillation"}],"#
                         + #""dosageInstruction":[{"text":"1 tablet daily"}]"#),
                 try await stage.write(
+                    "Encounter", "visit",
+                    #""status":"finished","class":{"code":"AMB"},"#
+                        + #""type":[{"text":"Outpatient visit"}]"#),
+                try await stage.write(
                     "Observation", "result",
                     #""status":"final","code":\#(Self.glucose),"valueString":"Negative""#),
                 try await stage.write(
@@ -234,17 +239,27 @@ struct ScreeningTests {
                 #expect(try await person.get(path + "/_history/1").status == 404)
             }
 
+            // "On Truvada"
+            _ = try await stage.write(
+                "DocumentReference", "note",
+                #""status":"current","content":[{"attachment":{"contentType":"text/plain","#
+                    + #""data":"T24gVHJ1dmFkYQ=="}}]"#)
             let preview = try await stage.sharer.post("/api/v1/shares?subject=ada&preview=true")
-            #expect(preview.shows("Lives alone", "HIV positive"), "\(preview.text)")
+            #expect(preview.shows("Lives alone", "HIV positive", "On Truvada"), "\(preview.text)")
             let wrong = try await stage.sharer.post(
                 "/api/v1/shares?subject=ada&include=Patient/ada")
             #expect(wrong.status == 422)
-            #expect(try await stage.share("&include=all")["heldBack"]?.numberText == "1")
+            #expect(try await stage.share("&include=all")["heldBack"]?.numberText == "2")
             try await stage.doctor.wait(problem.copy, for: "Lives alone")
             try await stage.drain()
             #expect(try await stage.doctor.get(telling.copy).status == 404)
             try await stage.share("&include=" + telling.name)
             try await stage.doctor.wait(telling.copy, for: "HIV positive")
+
+            // A tick is for the words that were read.
+            _ = try await stage.write("Condition", "bp", coded + #","note":[{"text":"Moved"}]"#)
+            try await stage.drain()
+            try await stage.doctor.wait(problem.copy, for: "OperationOutcome")
 
             // A consent to a class brings the medicines that have its label.
             let medicine = try await stage.write(

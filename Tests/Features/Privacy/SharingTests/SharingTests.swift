@@ -257,13 +257,13 @@ struct SharingTests {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
-        // It is there to be ticked, and gets its files later.
+        // A share that names it carries its later versions.
         try await hospital.put(
             "DocumentReference", "letter",
             #","status":"current","subject":{"reference":"Patient/\#(patient)"},"#
                 + #""content":[{"attachment":{"title":"Letter"}}]"#)
-        _ = try await hospital.share("\(patient)", with: clinic.member)
-        _ = try await clinic.wait(for: "Patient", patient)
+        _ = try await hospital.share(
+            "\(patient)", ["DocumentReference/letter"], with: clinic.member)
         let nurse = Viewer(clinic.node, [.nurse])
         var files: [Identifier] = []
         for _ in 0..<2 {

@@ -6,7 +6,7 @@ package struct SharePreview: Sendable {
     /// One record, with the words by which somebody can judge it.
     package struct Item: Sendable {
         package let row: VersionRow
-        /// Its unclassified parts, such as `note "Lives alone"`.
+        /// What it is, and its unclassified parts: `Hypertension: note "Lives alone"`.
         package let summary: String
         /// Whether it has a sensitive keyword, or a medicine that is not known to be ordinary.
         package let looksSensitive: Bool
@@ -40,32 +40,50 @@ package struct SharePreview: Sendable {
     package func items(atMost count: Int = .max) async throws -> [Item] {
         var items: [Item] = []
         for found in records.prefix(count) where try reader.authorize(.opening, found) {
-            let parts = try await reader.access.unclassified(in: reader.opened(found.row))
+            let stored = try await reader.opened(found.row)
+            let resource = try stored.parsed()
+            let parts = try reader.access.unclassified(in: stored) + Self.bodies(of: resource)
+            let title =
+                ["code", "medicationCodeableConcept", "vaccineCode", "type"]
+                .compactMap { resource[$0]?.concept }.first ?? found.row.type
             items.append(
                 Item(
-                    row: found.row, summary: parts.map(Self.describe).joined(separator: "; "),
+                    row: found.row,
+                    summary: "\(title): " + parts.map(Self.describe).joined(separator: "; "),
                     looksSensitive: parts.contains(where: looksSensitive)))
         }
         return items
     }
 
-    /// The records that a choice stands for. `all` leaves out those that look sensitive.
+    /// The plain text in a document's own attachments, where the console keeps a note.
+    private static func bodies(of resource: JSONView) -> [Unclassified] {
+        resource.items("content").compactMap { content in
+            guard let attachment = content["attachment"],
+                attachment["contentType"]?.string?.hasPrefix("text/") == true,
+                let bytes = attachment["data"]?.string.flatMap({ Base64.decode($0) })
+            else { return nil }
+            return .text(String(decoding: bytes, as: UTF8.self))
+        }
+    }
+
+    /// The locators of the versions that a choice stands for. `all` leaves out those that look
+    /// sensitive.
     ///
     /// - Parameter names: `Type/id`, or `all`.
     /// - Throws: `NodeError.unprocessable` for a record that is not in the preview.
     func chosen(_ names: [String]) async throws -> Set<Identifier> {
-        let known = Dictionary(records.map { ($0.row.reference, $0.row.record) }) { one, _ in one }
+        let known = Dictionary(records.map { ($0.row.reference, $0.row.locator) }) { one, _ in one }
         var chosen = Set<Identifier>()
         if names.contains("all") {
-            chosen.formUnion(try await items().filter { !$0.looksSensitive }.map(\.row.record))
+            chosen.formUnion(try await items().filter { !$0.looksSensitive }.map(\.row.locator))
         }
         for name in names where name != "all" {
-            guard let record = known[name] else {
+            guard let locator = known[name] else {
                 throw NodeError(
                     .unprocessable, "\(name) is not among the records that this share keeps back",
                     hint: "the preview lists them; a sensitive record needs the patient's consent")
             }
-            chosen.insert(record)
+            chosen.insert(locator)
         }
         return chosen
     }

@@ -14,7 +14,7 @@ extension ShareSender {
         let ring: Ring
         /// Whether the hand-over has an audit event.
         let isHanded: Bool
-        /// The records that a person has chosen, which go although they are unclassified.
+        /// The locators of the versions that a person has chosen, although they are unclassified.
         let chosen: Set<Data>
         /// The most that anybody at the grantee may be allowed to read.
         var rule: AccessRule
@@ -41,7 +41,7 @@ extension ShareSender {
             terms = try Wire.decode(
                 WireShareTerms.self, from: termsBytes, what: "terms",
                 limitBytes: WireLimit.intentBytes)
-            chosen = Set(terms.records + kept.included)
+            chosen = Set(kept.included)
             patient = Identifier(kept.patient) ?? Identifier(terms.patient)
             guard let basis else {
                 var provision = AccessRule.Provision(.anyone)

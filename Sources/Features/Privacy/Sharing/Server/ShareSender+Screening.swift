@@ -5,18 +5,21 @@ import FoundationEssentials
 /// Keeps what is not known to be ordinary out of the shares that run by themselves.
 ///
 /// Such a record may be of any class. So it goes where all classes would, and otherwise only if a
-/// person has chosen it.
+/// person has chosen it as it now reads.
 extension ShareSender {
     /// Whether a share must leave out a record's newest version for that reason.
     func isScreenedOut(_ data: AccessedData, by given: Given) throws -> Bool {
-        try screens(data, given) && access.isUnclassified(data)
+        guard try screens(data, given), try access.isUnclassified(data) else { return false }
+        let newest = try records.index.current(record: data.record)
+        return newest.map { !given.chosen.contains($0.locator.bytes.field) } ?? true
     }
 
     /// The same for any version, by its content.
     func isScreenedOut(_ stored: StoredVersion, of data: AccessedData, by given: Given) throws
         -> Bool
     {
-        try screens(data, given) && !access.unclassified(in: stored).isEmpty
+        try screens(data, given) && !given.chosen.contains(stored.row.locator.bytes.field)
+            && !access.unclassified(in: stored).isEmpty
     }
 
     /// Whether the grantee's staff should be told that a clinical record is missing. They never
@@ -32,7 +35,7 @@ extension ShareSender {
     private func screens(_ data: AccessedData, _ given: Given) throws -> Bool {
         // An emergency, a law and an order say themselves what they need.
         guard ![.emergency, .duty, .order].contains(given.rule.kind), given.records.isEmpty,
-            !given.chosen.contains(data.record.bytes.field)
+            !given.terms.records.contains(data.record.bytes.field)
         else { return false }
         // A consent to a class names the notes and files that have its label, unless the patient
         // has also said which classes must stay.

@@ -21,7 +21,7 @@ extension ShareSender {
     ///   - subject: the patient's FHIR id, or the id of their record.
     ///   - names: `Type/id` or ids of records; none for all.
     ///   - requester: limits the share to this person, and to those who treat the patient there.
-    ///   - included: records that go although they are not known to be ordinary.
+    ///   - included: the locators of versions that go although they are not known to be ordinary.
     /// - Throws: `NodeError`: `notFound`; `forbidden` for what another member keeps;
     ///   `unprocessable` for another patient's record.
     package func prepare(

@@ -85,7 +85,7 @@ struct ShareHandler: RouteHandler {
                 ? try patients.map(lookup.count(ofPatient:)).reduce(0, +) - heldBack
                 : prepared.count,
             heldBack: heldBack,
-            preview: items?.filter { !included.contains($0.row.record) }.map {
+            preview: items?.filter { !included.contains($0.row.locator) }.map {
                 .init(
                     record: $0.row.reference, summary: $0.summary, looksSensitive: $0.looksSensitive
                 )
