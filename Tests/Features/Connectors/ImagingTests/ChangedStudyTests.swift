@@ -56,7 +56,9 @@ import Testing
         let ct = Self.adas(1, slices: 3)
         let doctor = clinic.administrator
         #expect(try await scanner.stow(ct.files).status == 200)
-        try await scanner.member.share(patient: "ada", with: clinic)
+        // A share that names the study carries its later versions.
+        let study = try #require(try await resource(ct, scanner).at("id"))
+        _ = try await scanner.member.party.share("ada", ["ImagingStudy/\(study)"], with: clinic.id)
         try await doctor.wait(ct.studyPath, for: "2.25.1.1.3")
         let before = [try await resource(ct, scanner), try await resource(ct, doctor)]
         let reply = try await scanner.stow([ct.note("113037", slices: [1, 2])])

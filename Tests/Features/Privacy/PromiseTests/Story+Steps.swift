@@ -59,6 +59,16 @@ extension Story {
                 #"{"action":"move","record":"\#(record)","version":\#(version),"#
                     + #""patient":"\#(ben)","reason":"Mixed up"}"#)
         }
+        // Until the clinic hears of it, it logs reads of its copies as reads of hers.
+        let own = hospital.node.records
+        let copies = self[.clinic].node.records.index
+        let hers = try copies.subject(of: own.row(named: ada, type: "Patient").record)
+        for name in records(.moved) {
+            let record = try own.row(named: name, type: nil).record
+            _ = try await TestNetwork.value("the clinic no longer files \(name) under her") {
+                try copies.found(record: record)?.data.subject != hers ? true : nil
+            }
+        }
         paths += paths.filter { $0.contains(ada) }.map { $0.replacing(ada, with: ben) }
     }
 
