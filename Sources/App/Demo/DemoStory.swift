@@ -57,8 +57,14 @@ struct DemoStory {
         }
     }
 
-    /// Gives the main patient's consent for the hospital.
+    /// Gives the main patient's consent for the hospital, unless she has given and withdrawn one.
     private func giveConsent(to hospital: String) async throws {
+        let shares = try await layout.client(.clinic).list("shares", at: "/api/v1/shares")
+        let account = shares.first { $0["purpose"]?.string == "patrqt" }?["opener"]?.string
+        let hasConsented = shares.contains {
+            $0["opener"]?.string == account && $0["purpose"]?.string != "patrqt"
+        }
+        guard !hasConsented else { return }
         // Wait for the copies shared at the patient's own request first. Copies that arrive under
         // the consent are removed when it is withdrawn.
         try await waitForCopies(as: try DemoUser.named("patient"))

@@ -43,7 +43,8 @@ struct Noticed {
         for number in numbers {
             let body =
                 #"{"resourceType":"Observation","id":"news-\#(number)","status":"final","#
-                + #""code":{"text":"x"},"subject":{"reference":"Patient/41"}}"#
+                + #""code":{"coding":[{"system":"http://loinc.org","code":"2345-7"}]},"#
+                + #""subject":{"reference":"Patient/41"}}"#
             let made = try await staff.send(
                 "PUT", "/fhir/Observation/news-\(number)", Data(body.utf8))
             guard made.status == 201 else { throw Network.Problem(description: "\(made)") }

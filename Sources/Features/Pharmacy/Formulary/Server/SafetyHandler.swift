@@ -28,7 +28,7 @@ package struct SafetyHandler: RouteHandler {
             \.sentence)
         for name in try reader.missing.membersHoldingBackMedicines(of: patient.row.record) {
             check.profile.gaps.append(
-                "\(name) has kept back a medicine. Ask the patient, or request access."
+                "\(name) has kept back a medicine. Ask the patient."
             )
         }
         for name in try reader.missing.membersWithholdingSensitive(of: patient.row.record) {
