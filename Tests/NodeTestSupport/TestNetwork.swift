@@ -6,6 +6,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Ordering
 import RecordStore
 @testable import Replication
 import Synchronization
@@ -101,6 +102,12 @@ struct TestNetwork: Sendable {
             try await agree()
             try await eventually("the nodes have found each other") {
                 running.allSatisfy { member in running.allSatisfy(member.hasFound) }
+            }
+            // A follower that has just started counts as offline until the orderer answers it.
+            try await eventually("the followers reach the orderer") {
+                running.dropFirst().map(\.node.engine).allSatisfy {
+                    $0.ordering.isConnected || $0.departure != nil
+                }
             }
         }
         try await settle(heardSinceMs: 0)
