@@ -57,6 +57,7 @@ package enum Directory {
         try VoterSet.add(id, &state)
         for node in nodes { try addNode(node, since: since, state: &state) }
         for person in people { try enrol(person, state: &state) }
+        if !description.kind.isEmpty { FirstOfficer.begin(at: id, among: people, &state) }
         let admitted = try state.value(.member(id), as: WireMemberState.self)
         guard let admitted, admitted.administrators > 0 else { throw Refusal(.lastAdministrator) }
     }
@@ -109,6 +110,7 @@ package enum Directory {
             throw Refusal(.alreadyExists)
         }
         try checkRoles(description.roles, state)
+        try FirstOfficer.end(ifAppointing: description.roles, at: member, &state)
         var person = WirePersonState()
         person.member = description.member
         person.roles = description.roles.sorted()

@@ -80,8 +80,8 @@ extension WireAdmitMember {
         var admit = self
         admit.member.kind = kind.rawValue
         for index in admit.people.indices {
-            admit.people[index].roles = [Role.administrator, kind.staffRole].sorted()
-                .map(\.rawValue)
+            admit.people[index].roles = [Role.administrator, .privacyOfficer, kind.staffRole]
+                .sorted().map(\.rawValue)
         }
         return admit
     }

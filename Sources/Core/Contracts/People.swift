@@ -91,10 +91,10 @@ enum People {
     ) throws {
         let version = intent.contractVersion
         guard version >= firstVersion(of: command) else { throw Refusal(.malformed) }
-        try authority.require(
-            declared(
-                by: command, version: version, atMs: intent.notBeforeMs, author: authority.member,
-                state))
+        let needed = try declared(
+            by: command, version: version, atMs: intent.notBeforeMs, author: authority.member, state
+        )
+        try authority.require(needed)
         if try node(of: command, version: version, state) != nil {
             return try changeNode(command, &state)
         }
@@ -113,6 +113,7 @@ enum People {
                 Recovery.endPlan(by: [UInt8](revoke.key), intent, authority, &person)
             }
         case .grantRole(let grant):
+            try FirstOfficer.end(ifAppointing: [grant.role], at: needed.member, &state)
             try change(grant.person, &state) { person, state in
                 try Directory.checkRoles([grant.role], state)
                 guard !person.roles.contains(grant.role) else { throw Refusal(.alreadyExists) }
