@@ -15,6 +15,7 @@ extension ErasureStage {
     /// Has the privacy officer say what the member demands of its staff.
     func demand(_ change: (inout WireAccessPolicy) -> Void) async throws {
         var command = WireBasisCommand()
+        command.policy.readers = "name"
         change(&command.policy)
         let intent = authoring.intent("basis", Wire.encode(command)).bytes
         let stamp = try EStamp(

@@ -42,6 +42,10 @@ struct TestNetwork: Sendable {
     /// Whether the members go without the rule of `DataDirectory.declareTermsOrdinary`.
     @TaskLocal static var hasDefaultRules = false
 
+    /// Whether staff see only the patients whom they treat. Most tests are about something else, so
+    /// their members open all charts to their clinicians.
+    @TaskLocal static var hasDefaultPolicy = false
+
     /// Runs `body` against a network of members with these names.
     ///
     /// - Parameter configure: changes each node's configuration before it starts.
@@ -54,6 +58,10 @@ struct TestNetwork: Sendable {
         do {
             for name in names { try await network.add(name, configure) }
             try await network.connect()
+            if !hasDefaultPolicy {
+                for member in network.members { try await member.administrator.openAllCharts() }
+                try await network.agree()
+            }
             try await body(network)
         } catch {
             try? await network.stopAll()

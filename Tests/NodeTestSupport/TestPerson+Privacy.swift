@@ -54,14 +54,22 @@ extension TestPerson {
         try await stamp("erasure", ErasureContractCommand.retention([.keepingNothing]).bytes)
     }
 
-    /// As a privacy officer; replaces the member's policy.
+    /// As a privacy officer; changes the member's policy.
     func setPolicy(treatingOnly: Bool = false, restricting classes: Choice<Sensitivity> = .none)
         async throws
     {
-        var policy = WireAccessPolicy()
+        var policy = try member.node.engine.state.accessPolicy(of: member.id)
         policy.needsRelationship = treatingOnly
         policy.restricted = classes.bits
         _ = try await stamp("basis", ConsentContractCommand.policy(policy).bytes)
+    }
+
+    /// As an administrator, who is the privacy officer for that alone.
+    func openAllCharts() async throws {
+        let role = Role.privacyOfficer.rawValue
+        try await stamp("people", PeopleCommand.grantRole(person: id, role: role).bytes)
+        try await setPolicy(treatingOnly: false)
+        try await stamp("people", PeopleCommand.revokeRole(person: id, role: role).bytes)
     }
 
     func label(_ type: String, _ id: String, as code: String) async throws {

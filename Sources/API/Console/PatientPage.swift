@@ -20,8 +20,10 @@ extension ConsoleHandler {
     func patientPage() async throws -> Response {
         // A feature's side panel reads these.
         try parameters.requireOnly(["write", "renew", "change", "visits"])
-        let row = try await patientRow()
         let reader = try reader
+        let id = try call.resourceID(0)
+        if try reader.needsReason(forPatient: id) { return .redirect("/chart-openings/\(id)") }
+        let row = try await patientRow()
         let stored = try await reader.opened(row)
         let members = try MemberNames(node)
         let interpret = try interpreting(for: stored)

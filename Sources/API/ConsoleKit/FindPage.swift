@@ -17,7 +17,9 @@ extension RouteContext {
         let parameters = try parameters
         try parameters.requireOnly(["q"])
         let words = parameters.value("q") ?? ""
-        var matches = try await handlers.found(words, try reader, orSimilar: true)
+        // Without a search, the list has only the caller's own patients.
+        let finder = try words.allSatisfy(\.isWhitespace) ? reader : reader.forFinding()
+        var matches = try await handlers.found(words, finder, orSimilar: true)
         // If auditing fails, show no patients but still render the page, for break-glass access.
         var problem: NodeError?
         do { try await call.accessContext.settle() } catch let error as NodeError {

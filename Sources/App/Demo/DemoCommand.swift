@@ -154,6 +154,7 @@ package struct DemoCommand: AsyncParsableCommand {
     private static func prepareWork(
         _ layout: DemoLayout, _ commerce: DemoCommerce?, _ research: DemoResearch?
     ) async throws {
+        try await DemoStory(layout: layout).openCharts()
         async let isSetUp: Void? = commerce?.setUp()
         async let hasStudy: Void? = research?.setUpStudy()
         try await DemoStory(layout: layout).tell()

@@ -13,6 +13,16 @@ struct DemoStory {
     /// A search that finds the clinic's newest record about the main patient.
     private static let lastWritten = "AllergyIntolerance?criticality=high&"
 
+    /// Chooses that every clinician reads every chart, so that a newcomer can look around.
+    func openCharts() async throws {
+        let choice = ["person", "policy", "--no-treating-only"]
+        try await layout.step("open-charts") {
+            try await layout.run(choice, as: DemoUser.named("privacy-officer"))
+            try await layout.client(.clinic).takeRole("privacy-officer")
+            try await layout.run(choice, at: .clinic)
+        }
+    }
+
     func tell() async throws {
         try await layout.step("emergency-doctor") { try await people.enrol(.emergencyDoctor) }
         try await concurrently(DemoUser.clinical) { user in

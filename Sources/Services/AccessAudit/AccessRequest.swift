@@ -17,6 +17,8 @@ package struct AccessRequest: Sendable {
     package var only: Identifier?
     /// The interactions to check against a token's scopes; any one suffices.
     package var interactions = TokenScope.Interactions.reading
+    /// Whether the node reads for an interface or a device, and shows nothing to the caller.
+    package var isInterface = false
 
     package init(_ caller: Caller, purpose: PurposeOfUse, workstation: String) {
         self.caller = caller

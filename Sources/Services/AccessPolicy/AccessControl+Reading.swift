@@ -28,7 +28,11 @@ extension AccessControl {
             try records.index.found(type: "Patient", fhirID: $0)?.data.subject
         }
         let caller = try self.caller(request.caller)
-        let environment = try self.environment()
+        var environment = try self.environment()
+        if environment.needsRelationship, try reachesAllPatients(request) {
+            environment.needsRelationship = false
+            environment.needsNaming = false
+        }
         let hasCopies = shares.mayHaveCopies
         let isHeld = hold(on: caller.person) != nil
         let mayHide =
@@ -47,6 +51,14 @@ extension AccessControl {
             reader.isApplication = try !isTreatment(Receiver(.application, client))
         }
         return reader
+    }
+
+    /// Interfaces and service accounts are on no treating team, and a sole clinician is on all.
+    private func reachesAllPatients(_ request: AccessRequest) throws -> Bool {
+        let grants = request.caller.scope?.grants ?? []
+        let isService = !grants.isEmpty && grants.allSatisfy { $0.context == "system" }
+        return try request.isInterface || isService
+            || soleClinician.person(in: state) == request.caller.person
     }
 
     /// The patients that a person is, or acts for, at this member, with the classes of their

@@ -42,6 +42,9 @@ package final class AccessControl: Sendable {
     package let directory: DataDirectory
     package let shares: ShareTable
     private let treatments: Treatments
+    package let waitingWork = WaitingWork()
+    let openings = ChartOpenings()
+    let soleClinician: SoleClinician
     /// Rate limiter for key and membership changes.
     let governing = Mutex(RateLimiter())
     package let clock: @Sendable () -> UInt64
@@ -73,6 +76,7 @@ package final class AccessControl: Sendable {
         self.clock = clock
         self.services = services
         treatments = Treatments(records.index, records.committer.indexer.changes)
+        soleClinician = SoleClinician(of: identity.member, directory)
     }
 
     package var state: LedgerState { records.state }
@@ -107,6 +111,7 @@ package final class AccessControl: Sendable {
         found.environment.model =
             PolicyEnvironment.Model(rawValue: try state.parameters().sharing) ?? .relationship
         found.environment.needsRelationship = policy.needsRelationship
+        found.environment.needsNaming = policy.needsRelationship
         found.environment.limitsRoles = try state.overlay.hasLeastPrivilege(
             member, in: identity.genesis)
         found.environment.restricted = Choice(bits: policy.restricted)
@@ -181,7 +186,7 @@ package final class AccessControl: Sendable {
         }
         // Break-glass rules lapse if the caller lost the role, or if a clock that was ahead set
         // their end too far away.
-        let latestMs = caller.mayBreakGlass ? question.timeMs + 2 * Emergencies.lastsMs : 0
+        let latestMs = caller.isClinical ? question.timeMs + 2 * Emergencies.lastsMs : 0
         rules.removeAll { $0.kind == .emergency && $0.untilMs > latestMs }
         // Demographics and files have no clinical date, so date ranges do not apply.
         question.isTimeless = data.type == "Patient" || data.type == "Binary"
@@ -197,21 +202,23 @@ package final class AccessControl: Sendable {
         question.isAboutNobody = data.subject == nil && data.type != "Binary"
         let decision = Access.decide(question, at: environment, under: rules, steps: steps)
         guard decision.missing.contains(.relationship),
-            let widened = try self.rules(rules, ifTreating: data, caller)
+            let widened = try self.rules(rules, ifTreating: data, caller, at: environment)
         else { return decision }
         question.isTreating = true
         return Access.decide(question, at: environment, under: widened, steps: steps)
     }
 
     /// The rules for a caller who treats a record's patient at this member; `nil` for any other.
-    private func rules(_ rules: [AccessRule], ifTreating data: AccessedData, _ caller: AccessCaller)
-        throws -> [AccessRule]?
-    {
+    private func rules(
+        _ rules: [AccessRule], ifTreating data: AccessedData, _ caller: AccessCaller,
+        at environment: PolicyEnvironment
+    ) throws -> [AccessRule]? {
         guard let subject = data.subject, caller.member == member, caller.isStaff else {
             return nil
         }
         guard data.share != nil else {
-            return try treatment(of: subject, by: caller).map { rules + [$0] }
+            let isNamed = environment.needsNaming && !data.sensitivity.isEmpty
+            return try treatment(of: subject, by: caller, isNamed: isNamed).map { rules + [$0] }
         }
         guard
             try subjects(ofPersonWith: subject)
@@ -240,13 +247,21 @@ package final class AccessControl: Sendable {
         shares.share(share).map { !$0.isOver(atMs: clock()) } ?? false
     }
 
-    /// The implicit rule for a treatment relationship shown by this member's records.
+    /// The implicit rule for a treatment relationship: one for which the caller has given a reason,
+    /// one that this member's records show, or work that waits for the caller.
+    ///
+    /// - Parameter isNamed: ignores relationships that all holders of a role have.
     func treatment(
-        of subject: Identifier, by caller: AccessCaller
+        of subject: Identifier, by caller: AccessCaller, isNamed: Bool = false
     ) throws -> AccessRule? {
         guard caller.member == member, caller.isStaff,
-            let source = try treatments.source(
-                of: subject, by: caller, nowMs: clock(), afterMs: try read().afterMs)
+            let source = try openings.reason(for: subject, by: caller.person, nowMs: clock())?.basis
+                ?? treatments.source(
+                    of: subject, by: caller, isNamed: isNamed, nowMs: clock(),
+                    afterMs: try read().afterMs)
+                ?? waitingWork.basis(
+                    for: subject, caller.person, holding: caller.roles, isNamed: isNamed,
+                    nowMs: clock())
         else { return nil }
         var provision = AccessRule.Provision(.people([caller.person]))
         // Classes that the member restricts were refused in an earlier step.
@@ -256,8 +271,11 @@ package final class AccessControl: Sendable {
 }
 
 extension AccessCaller {
-    /// Whether the caller may use break-glass access: any record author but a registration clerk.
-    fileprivate var mayBreakGlass: Bool {
-        roles.contains { $0 != .registrationClerk && Role.recordAuthors.contains($0) }
-    }
+    /// Whether the caller has a clinical role, and so may break the glass or open a chart.
+    var isClinical: Bool { roles.contains(where: \.isClinical) }
+}
+
+extension Role {
+    /// Any role that writes records, except that of a registration clerk.
+    var isClinical: Bool { self != .registrationClerk && Role.recordAuthors.contains(self) }
 }

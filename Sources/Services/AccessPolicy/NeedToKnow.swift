@@ -5,7 +5,7 @@ import RecordStore
 import SearchIndex
 
 /// Whether a member of staff needs a restricted record for work that is under way. "What work
-/// needs" in docs/reference/access-rules.md lists the cases.
+/// needs" in docs/guides/treating-team.md lists the cases.
 struct NeedToKnow {
     private let reader: RecordReader
     private let data: AccessedData

@@ -16,11 +16,11 @@ package enum AlertMark {
 
 /// What the safety check needs of access control.
 extension RecordReader {
-    /// A copy that also reads the classes which this member restricts; `nil` if there are none.
-    /// What it reads MUST NOT be shown or named to the caller.
+    /// A copy that also reads what this member's policy keeps from the caller; `nil` if it keeps
+    /// nothing. What it reads MUST NOT be shown or named to the caller.
     package var beyondRestrictions: RecordReader? {
-        guard !environment.restricted.isEmpty else { return nil }
-        var reader = self
+        guard !environment.restricted.isEmpty || environment.needsRelationship else { return nil }
+        var reader = beyondTreatingTeam
         reader.environment.restricted = .none
         return reader
     }

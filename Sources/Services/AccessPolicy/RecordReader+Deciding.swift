@@ -149,6 +149,12 @@ extension RecordReader {
         {
             return try self.decide(filed, operation, needsRelationship: needsRelationship)
         }
+        if environment.needsRelationship, decision.missing.contains(.relationship),
+            data.share == nil,
+            try records.index.current(record: data.record).map(isOwnEntry) == true
+        {
+            return try self.decide(data, operation, needsRelationship: false)
+        }
         if let permit = try mergedPermit(for: data, despite: decision, decide) {
             return try linkedRefusal(of: permit.data, operation, despite: permit.decision)
                 ?? permit.decision

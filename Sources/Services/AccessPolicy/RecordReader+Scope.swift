@@ -22,7 +22,9 @@ extension RecordReader {
                 found.data.share == nil && row.type != "Binary" && found.row.followedUp == nil
                 && !(mayHide && found.isUnfiled)
             let known = isLabelled ? filter.verdicts.withLock { $0[label] } : .byRecord
-            if case .all(let isPermitted) = known { return isPermitted }
+            if known == .all(true) { return true }
+            if known != .byRecord, try isOwnEntry(found.row) { return try mayRead(found) }
+            if known == .all(false) { return false }
             let isPermitted = try mayRead(found)
             if known == nil {
                 let isByRecord = try tellsRecordsApart(like: found.data)
@@ -38,6 +40,7 @@ extension RecordReader {
         if data.subject.flatMap({ request.unseen[$0] }) != nil { return true }
         if access.rules.mayForbid, JointRecord.parameters[data.type] != nil { return true }
         if data.sensitivity.isForbidden(by: environment.restricted) { return true }
+        if environment.needsNaming, !data.sensitivity.isEmpty { return true }
         if isLimitedByRole, !RoleLimits.isAlwaysWithin(data, caller) { return true }
         if request.caller.scope?.grants.contains(where: { $0.query != nil }) == true { return true }
         let others = try objectingSubjects(linkedTo: data) + mergedSubjects(with: data)

@@ -30,6 +30,22 @@ extension RecordReader {
         return reader
     }
 
+    /// A copy for recall lists, which are about the patients whom nobody has seen lately. It reads
+    /// no further sensitive records.
+    package func forRecalls() -> RecordReader {
+        var reader = self
+        reader.recalls = true
+        return reader
+    }
+
+    /// A copy that needs no treatment relationship, for what the node finishes in the caller's name
+    /// or sends to an approved receiver. What it reads MUST NOT be shown to the caller.
+    package var beyondTreatingTeam: RecordReader {
+        var reader = self
+        reader.environment.needsRelationship = false
+        return reader
+    }
+
     /// Whether the caller reads a version only because this reader is for a desk.
     package func hidesReasons(of stored: StoredVersion) throws -> Bool {
         guard mayHide, deskTypes.contains(stored.row.type) else { return false }
@@ -48,12 +64,35 @@ extension RecordReader {
         caller.roles.filter(Role.recordAuthors.contains) == [.registrationClerk]
     }
 
+    /// What everybody who treats a patient reads, even if it is sensitive and they are not named.
+    private static let safetyTypes: Set = ["AllergyIntolerance", "Flag", "Patient"]
+    /// The same for a pharmacist.
+    private static let pharmacyTypes: Set = [
+        "DetectedIssue", "MedicationDispense", "MedicationRequest", "MedicationStatement",
+    ]
+
+    /// Whether a record belongs to work that goes on long after a visit: billing, recalls and the
+    /// intake queue.
+    private func isOfWork(_ data: AccessedData) -> Bool {
+        if isForQueue, ["Patient", "Task"].contains(data.type) { return true }
+        guard data.sensitivity.isEmpty, request.caller.scope == nil else { return false }
+        let isBilling = data.type == "Coverage" || RoleLimits.billing.contains(data.type)
+        return recalls || environment.unlimitedTypes.contains(data.type)
+            || isBilling && caller.roles.contains(.registrationClerk)
+    }
+
     /// The member's policy as it applies to the caller's work with a record.
     func policy(for data: AccessedData, _ operation: AccessOperation) throws -> PolicyEnvironment {
         var environment = environment
         guard mayHide, operation != .export, caller.member == access.member, caller.isStaff else {
             return environment
         }
+        if Self.safetyTypes.contains(data.type) || deskTypes.contains(data.type)
+            || caller.roles.contains(.pharmacist) && Self.pharmacyTypes.contains(data.type)
+        {
+            environment.needsNaming = false
+        }
+        if isOfWork(data) { environment.needsRelationship = false }
         if data.type == "Patient" {
             // An application gets no register of all patients through a clerk's desk.
             if registers || isOnlyClerk && request.caller.scope == nil {
@@ -63,10 +102,12 @@ extension RecordReader {
             if data.share == nil || data.sensitivity.isEmpty { environment.limitsRoles = false }
             environment.restricted = .none
             if isOnlyClerk { environment.needsRelationship = false }
-        } else if data.sensitivity.isForbidden(by: environment.restricted),
+        } else if data.sensitivity.isForbidden(by: environment.restricted)
+            || environment.needsNaming && !data.sensitivity.isEmpty,
             try NeedToKnow(data, self)?.applies() == true
         {
             environment.restricted = .none
+            environment.needsNaming = false
         }
         return environment
     }

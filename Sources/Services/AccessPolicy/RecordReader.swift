@@ -52,6 +52,8 @@ package struct RecordReader: Sendable {
     /// Whether patients' demographics are readable without a treatment relationship, for
     /// registration.
     var registers = false
+    /// Whether all patients' ordinary records are readable without one, for recall lists.
+    var recalls = false
     /// The decision steps that apply to the caller.
     var steps = AccessStep.allCases
     /// Set if what is read goes to a `Receiver`.

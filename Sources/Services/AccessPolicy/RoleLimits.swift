@@ -13,7 +13,7 @@ enum RoleLimits {
         "Account", "Appointment", "AppointmentResponse", "CareTeam", "Consent", "Coverage",
         "Encounter", "Linkage", "Patient", "Person", "RelatedPerson",
     ]
-    private static let billing: Set<String> = [
+    static let billing: Set<String> = [
         "ChargeItem", "Claim", "ClaimResponse", "CoverageEligibilityRequest",
         "CoverageEligibilityResponse", "EnrollmentRequest", "ExplanationOfBenefit", "Invoice",
     ]
@@ -124,9 +124,8 @@ extension RecordReader {
     }
 
     /// A copy for an invoice's form, which shows the names and quantities of a visit's orders and
-    /// MUST NOT show more. Where staff see only patients whom they treat, it is no wider.
+    /// MUST NOT show more.
     package func forInvoicing() -> RecordReader {
-        guard !environment.needsRelationship else { return self }
         var reader = self
         reader.environment.unlimitedTypes = ["MedicationRequest", "Procedure", "ServiceRequest"]
         return reader

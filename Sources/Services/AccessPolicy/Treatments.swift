@@ -10,6 +10,7 @@ final class Treatments: Sendable {
         /// A patient, or a team.
         let about: Identifier
         let person: Identifier
+        var isNamed = false
     }
     private struct State {
         /// The `PatientChanges.sequence` at which the answers were computed.
@@ -33,17 +34,26 @@ final class Treatments: Sendable {
 
     /// The transaction by which somebody treats a patient now; `nil` where they do not.
     ///
-    /// - Parameter afterMs: how long it counts after its end.
+    /// - Parameters:
+    ///   - isNamed: ignores relationships that all holders of a role have.
+    ///   - afterMs: how long it counts after its end.
     func source(
-        of patient: Identifier, by caller: AccessCaller, nowMs: UInt64, afterMs: UInt64
+        of patient: Identifier, by caller: AccessCaller, isNamed: Bool, nowMs: UInt64,
+        afterMs: UInt64
     ) throws -> Digest? {
-        try recall(\.answers, Asked(about: patient, person: caller.person), nowMs) {
+        let person = caller.person
+        let ms = Int64(clamping: nowMs)
+        let afterMs = Int64(clamping: afterMs)
+        let asked = Asked(about: patient, person: person, isNamed: isNamed)
+        return try recall(\.answers, asked, nowMs) {
             try index.treatment(
-                of: patient, by: caller.person, holding: caller.roleNames,
-                atMs: Int64(clamping: nowMs), afterMs: Int64(clamping: afterMs))
-                ?? index.duty(
-                    for: patient, of: caller.person, holding: caller.roles,
-                    atMs: Int64(clamping: nowMs))
+                of: patient, by: person, holding: isNamed ? [] : caller.roleNames, atMs: ms,
+                afterMs: afterMs, isNamed: isNamed)
+                ?? (isNamed
+                    ? index.assignment(to: patient, of: person, atMs: ms)
+                    : index.duty(for: patient, of: person, holding: caller.roles, atMs: ms))
+                ?? index.registration(
+                    of: patient, with: person, atMs: ms, afterMs: afterMs, isNamed: isNamed)
         }
     }
 

@@ -158,7 +158,9 @@ package final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
         let caller = Caller(
             person: person.id, member: person.member, roles: person.knownRoles, tier: .bearer,
             key: nil, evidence: transaction)
-        return AccessRequest(caller, purpose: intake.purpose(caller), workstation: "intake")
+        var request = AccessRequest(caller, purpose: intake.purpose(caller), workstation: "intake")
+        request.isInterface = true
+        return request
     }
 }
 

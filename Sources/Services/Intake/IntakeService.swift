@@ -53,7 +53,8 @@ package final class IntakeService: Sendable {
     package func reader(for caller: Caller, workstation: String) throws -> RecordReader {
         guard caller.member == access.member, !authors.isDisjoint(with: caller.roles)
         else { throw NodeError(.forbidden, "the sender has no role that may write records") }
-        let request = AccessRequest(caller, purpose: purpose(caller), workstation: workstation)
+        var request = AccessRequest(caller, purpose: purpose(caller), workstation: workstation)
+        request.isInterface = true
         let reader = try access.reader(request, access.trail(), access.records)
         try reader.requireNotSuspended(caller.person)
         return reader

@@ -44,10 +44,18 @@ extension LedgerState {
         }
     }
 
-    /// What a member demands of its own staff.
+    /// What a member demands of its own staff. Until it has chosen, they see the patients whom they
+    /// treat, unless it is of a kind that treats none itself, such as a laboratory.
     package func accessPolicy(of member: Identifier) throws -> WireAccessPolicy {
-        try value(.accessPolicy(of: member), as: WireAccessPolicy.self)
-            ?? WireAccessPolicy()
+        let chosen = try value(.accessPolicy(of: member), as: WireAccessPolicy.self)
+        var policy = chosen ?? WireAccessPolicy()
+        if chosen == nil {
+            let kind = try overlay.kind(of: member) ?? .unspecified
+            policy.needsRelationship = kind.treatsPatients || kind == .unspecified
+        }
+        // Spelled out, since a policy that is changed to all zeros would leave no entry.
+        if policy.readers.isEmpty { policy.readers = "name" }
+        return policy
     }
 
     /// A break-glass event, by the id of its transaction.

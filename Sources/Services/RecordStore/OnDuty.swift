@@ -74,9 +74,45 @@ extension RecordIndex {
             try isOnDuty(person, holding: roles, in: $0, atMs: ms)
         }?.row
         for type in Set(roles.compactMap { Self.orderTypes[$0] }).sorted() where source == nil {
-            source = try own(type, [.subject(anyOf: [patient]), Self.status(["active"])]).first
+            // Also another member's order, whose results are filed under its copy of the patient.
+            let clauses = [.subject(anyOf: [patient]), Self.status(["active"])]
+            source = try rows(IndexQuery(type: type, clauses: clauses, limit: 1), in: .whole)
+                .first?.row
         }
         return try source.flatMap { try places(of: $0.record).first?.place.transaction }
+    }
+
+    /// The transaction of a visit at a place to which the person is assigned.
+    package func assignment(to patient: Identifier, of person: Identifier, atMs ms: Int64) throws
+        -> Digest?
+    {
+        try currentVisits(of: patient, atMs: ms)
+            .first { try staff(of: $0, atMs: ms).contains(person) }
+            .flatMap { try places(of: $0.row.record).first?.place.transaction }
+    }
+
+    /// The transaction of a Patient that has a person as its general practitioner, or that they
+    /// wrote within `afterMs`.
+    ///
+    /// - Parameter isNamed: only the former counts.
+    package func registration(
+        of patient: Identifier, with person: Identifier, atMs ms: Int64, afterMs: Int64,
+        isNamed: Bool
+    ) throws -> Digest? {
+        let row = try records(ofSubject: patient, type: "Patient").first { row in
+            let entries = try ask { try $0.entries(row.record) }
+            if !isNamed, row.lastUpdatedMs >= ms - afterMs, RoleMark.isWritten(by: person, entries)
+            {
+                return true
+            }
+            return try entries.contains { entry in
+                guard entry.parameter == "general-practitioner",
+                    case .reference(let type?, let id) = entry.value, type != "Organization"
+                else { return false }
+                return try isMeant(person, by: .record(type: type, id: id), atMs: ms)
+            }
+        }
+        return try row.flatMap { try places(of: $0.record).first?.place.transaction }
     }
 
     /// Doctors and nurses are on duty where they are assigned, if anybody is assigned there. An

@@ -1,3 +1,4 @@
+import CivilTime
 package import FHIR
 package import LedgerCore
 import NodeSupport
@@ -18,6 +19,10 @@ package enum TreatmentMark {
     private static let over: Set<String> = ["completed", "finished", "fulfilled", "inactive"]
     /// Statuses of appointments that are not booked yet.
     private static let unbooked: Set<String> = ["pending", "waitlist"]
+    /// A prescriber answers for a prescription while it has one of these statuses, for a year at
+    /// most, since nobody closes old ones.
+    private static let running: Set<String> = ["active", "on-hold"]
+    private static let prescriptionMs = Duration.days(365).signedMs
 
     /// Entries for a resource that establishes treatment.
     ///
@@ -40,8 +45,10 @@ package enum TreatmentMark {
         let due = resource["occurrenceDateTime"] ?? resource["occurrencePeriod"]?["end"]
         let startMs = start?.string.flatMap { FHIRTime.range($0)?.lowMs } ?? 0
         let isOver = type.hasSuffix("Request") || over.contains(status)
+        let statedMs = end?.string.flatMap { FHIRTime.range($0)?.highMs }
+        let isRunning = type == "MedicationRequest" && running.contains(status)
         let endMs = max(
-            end?.string.flatMap { FHIRTime.range($0)?.highMs } ?? (isOver ? writtenMs : .max),
+            (statedMs ?? (isOver ? writtenMs : .max)) + (isRunning ? prescriptionMs : 0),
             due?.string.flatMap { FHIRTime.range($0)?.highMs } ?? 0)
         let all = CareParticipant.all(in: resource, places).map { (name: $0.text, untilMs: $1) }
         return all.sorted { $0.name < $1.name }.map { name, untilMs in

@@ -306,6 +306,7 @@ extension TestServer {
     ) async throws {
         var command = WireBasisCommand()
         command.policy = policy
+        if policy.readers.isEmpty { command.policy.readers = "name" }
         let item = try stamped(Wire.encode(command), of: "basis", by: officer, key)
         let result = try await submit(item, as: .wallet(key))
         #expect(result.error == "" && result.receipt.refused == "")

@@ -18,7 +18,7 @@ import Testing
                 try await receipts(stage)
                 try await times(stage)
                 try await stage.hide(by: .policy)
-                try await tellsNothing(stage)
+                try await tellsNothing(stage, except: Self.finding)
                 try await stage.hide(by: .nothing)
                 try await scopes(stage)
                 try await leaks(stage)
@@ -75,8 +75,15 @@ import Testing
         #expect(answers.full == answers.bare, "\(question.name)")
     }
 
-    private func tellsNothing(_ stage: InferenceStage) async throws {
-        let found = try await stage.differences()
+    /// A clinician finds any patient whom only the policy hides, to open the chart with a reason.
+    private static let finding = Set(
+        [
+            "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02", "/patients/parent",
+            "/chart-openings/parent",
+        ].map { Question("GET", $0).name })
+
+    private func tellsNothing(_ stage: InferenceStage, except: Set<String> = []) async throws {
+        let found = try await stage.differences().filter { !except.contains($0.key) }
         #expect(found.isEmpty, "\(found)")
     }
 

@@ -15,12 +15,12 @@ struct PersonPolicyCommand: AsyncParsableCommand {
             Requires a privacy officer. Settings that you do not specify are unchanged. See \
             docs/guides/sensitivity.md for the sensitivity classes.
 
-            """, examples: "--treating-only --restrict hiv,psy")
+            """, examples: "--restrict hiv,psy", "--no-treating-only")
 
     @Flag(
         inversion: .prefixedNo,
         help: """
-            Limit staff to patients they treat, based on a visit, appointment, care team or order.
+            Limit staff to the patients whom they treat; initially on at a hospital or practice.
             """)
     var treatingOnly: Bool?
 

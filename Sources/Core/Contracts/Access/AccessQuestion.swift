@@ -89,6 +89,8 @@ package struct PolicyEnvironment: Hashable, Sendable {
     package var model = Model.relationship
     /// Whether local staff need a treatment relationship in addition to their role.
     package var needsRelationship = false
+    /// Whether a relationship covers sensitive records only if it names the person.
+    package var needsNaming = false
     /// Whether own staff read only what their roles need: `AccessQuestion.roleFit` is then set.
     package var limitsRoles = false
     /// Resource types whose non-sensitive records are exempt from `limitsRoles`.

@@ -1,11 +1,13 @@
 package import CairnKit
 
-/// Access logs for patients, reports of unusual reads, and the suspension of who reads too much.
+/// Access logs for patients, opening a chart with a reason, reports of unusual reads, and the
+/// suspension of who reads too much.
 package enum AuditReportsFeature: NodeFeature, NoticeKindProvider, StoreOwner {
     package static let extensionPoints: [Any.Type] = [
-        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
-        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
-        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+        (any ChartContributor.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+        (any StoreOwner.Type).self,
     ]
 
     package static let stores = [AccessLimits.declaration]

@@ -104,8 +104,6 @@ extension Clinic {
             #expect(try await clinic.nurse.post(path, form: form).status == 409)
             let officer = try await clinic.site.enrol(.privacyOfficer)
             try await officer.setPolicy(treatingOnly: true)
-            #expect(try await clerk.get(path).value("others") == "7.50")
-            try await officer.setPolicy(treatingOnly: false)
             let filled = TestReply.inputs(in: try await clerk.page(path)).filter { $0.0 != "q" }
             #expect(
                 try await clerk.get(clerk.save(path, fields: filled)).shows(

@@ -25,7 +25,7 @@ import Testing
                 #","status":"active","beneficiary":{"reference":"Patient/41"},"#
                     + #""payor":[{"display":"Fund"}]"#)
             #expect(try await clinic.clerk.get("/patients?q=Reed").shows("Reed", "/patients/41"))
-            #expect(try await clinic.clerk.get("/fhir/Coverage/c").status == 404)
+            #expect(try await clinic.clerk.get("/fhir/Coverage/c").status == 200)
             // The prescription names nobody, and opens the chart only to its author.
             #expect(try await clinic.site.administrator.get("/fhir/Patient/41").status == 200)
             #expect(try await clinic.nurse.get("/fhir/Patient/41").status == 404)
@@ -34,10 +34,10 @@ import Testing
             var form = Self.reed
             form["clinician"] = "\(clinic.doctor.id)"
             let warning = try await clinic.nurse.post("/care/register", form: form)
-            let link = try #require(warning.text.firstMatch(of: /\/care\/[\w\/]+\?match=\w+/))
-            #expect(try await clinic.nurse.get(Self.chart + "visit").status == 404)
+            #expect(warning.shows(Self.chart + "visit"))
+            #expect(try await clinic.nurse.get(Self.chart + "vitals").status == 404)
             try await clinic.nurse.save(
-                String(link.0),
+                Self.chart + "visit",
                 [
                     "class": "AMB", "clinician": "\(clinic.doctor.id)", "time": moment(),
                     "reason": "Wheeze",
@@ -86,7 +86,7 @@ import Testing
             let round = try await nurse.get("/care/round")
             #expect(round.shows("Dolutegravir") && !round.shows("may not"), "\(round.text)")
             #expect(try await nurse.find("MedicationAdministration").count == 1)
-            #expect(try await nurse.find("Condition").isEmpty == isRestricted)
+            #expect(try await nurse.find("Condition").isEmpty)
         }
     }
 

@@ -346,10 +346,10 @@ private struct Confidential: Importer {
         var policy = WireAccessPolicy()
         policy.needsRelationship = true
         _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
-        let hidden = try await nurse.queue("C-3,,,2024-03-18,x").id
-        #expect(try await !nurse.waiting().contains(hidden))
+        let untreated = try await nurse.queue("C-3,,,2024-03-18,x").id
+        #expect(try await member.enrol(.nurse).waiting().contains(untreated))
         let resent = try await nurse.weigh("C-3,,,2024-03-18,x", query: "&option=decimal%3Dcomma")
-        #expect(resent[0].at("queue_id") == hidden)
+        #expect(resent[0].at("queue_id") == untreated)
 
         policy.needsRelationship = false
         policy.restricted = Sensitivity.restricted.bit

@@ -44,13 +44,8 @@ struct EntryForm: Sendable {
         var handler = handler
         let call = handler.call
         try handler.parameters.requireOnly(query)
-        // The duplicate check passes the record's id, which unlike a FHIR id cannot be guessed.
-        if let match = try handler.parameters.value("match").flatMap(Identifier.init(hex:)),
-            try handler.records.index.current(type: "Patient", fhirID: call.resourceID(0))?.record
-                == match
-        {
-            handler.reader = handler.reader.forRegistration()
-        }
+        // A treatment begins with these, for a patient whom the caller does not treat yet.
+        if ["appointment", "visit"].contains(name) { handler.reader = handler.reader.forFinding() }
         let chart = try await Chart(handler, patient: try call.resourceID(0))
         if name == Self.allergy.name, let id = try call.parameters().first?.value {
             return try await chart.allergyCheckPage(id)

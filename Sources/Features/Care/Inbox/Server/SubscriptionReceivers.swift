@@ -30,6 +30,17 @@ extension Subscriptions {
         return receiver
     }
 
+    /// What a search is matched and delivered with; `nil` if the subscriber has left. One that a
+    /// privacy officer has approved or made feeds an interface, and so is about all patients.
+    func reader(for entry: Entry) throws -> RecordReader? {
+        guard let listener = try listener(for: entry.kept) else { return nil }
+        let receiver = try receiver(of: entry)
+        let isApproved =
+            try listener.request.caller.holds(.privacyOfficer)
+            || receiver.terms != nil && access.refusal(of: receiver) == nil
+        return isApproved ? listener.beyondTreatingTeam : listener
+    }
+
     /// Why an officer's decision holds a subscription back.
     func refusal(of entry: Entry) -> String? {
         do { return try access.refusal(of: receiver(of: entry))?.message } catch {

@@ -93,6 +93,8 @@ final class CriticalResults: ResultSource {
     func withoutRequester(_ reader: RecordReader?, including known: [Identifier] = []) async throws
         -> Sifted
     {
+        // That search puts the doctors on the treating teams.
+        if reader?.mayOpenCharts == true { _ = try await withoutRequester(nil, including: known) }
         let recent = DateMatch.within(days: Self.recentDays, of: access.clock())
         let clauses: [IndexClause] = [
             .lastUpdated(anyOf: [recent]),
@@ -117,12 +119,18 @@ final class CriticalResults: ResultSource {
         let revised = try found.joined().filter {
             try $0.row.version > 1 && wasAcknowledged($0.row)
         }
-        return try await unacknowledged(among: found, and: revised, reader) { order in
+        let sifted = try await unacknowledged(among: found, and: revised, reader) { order in
             guard order.custodian == nil else { return false }
             let requester = try await order.requester(in: access.records)
                 .flatMap(PeopleDirectory(state: access.state).person)
             return requester?.knownRoles.isDisjoint(with: OrdersFeature.acknowledging) != false
         }
+        if reader == nil {
+            access.waitingWork.set(
+                "critical-results",
+                to: sifted.results.map { .init([$0.found], for: .holders([.practitioner])) })
+        }
+        return sifted
     }
 
     /// Whether any version of a record was acknowledged without an order.

@@ -68,18 +68,36 @@ final class ResultNotices: RecordNoticeSource {
         let caller = reader.request.caller
         guard caller.roles.contains(where: OrdersFeature.acknowledging.contains) else { return [] }
         let nowMs = reader.access.clock()
-        return try await tracker.pending().filter { pending in
+        return try await pending().filter { pending in
             try dueMs(of: pending, for: caller).map { $0 <= max(nowMs, pending.reportedMs) } == true
                 && pending.isReadable(by: reader)
         }
     }
 
+    /// The results that await acknowledgement. Whoever they have reached treats their patients.
+    private func pending() async throws -> [PendingResult] {
+        let all = try await tracker.pending()
+        var waiting: [WaitingWork.Item] = []
+        for pending in all {
+            guard let requester = pending.requester else { continue }
+            let records = [pending.order] + pending.results
+            waiting.append(.init(records, for: .person(requester)))
+            guard let fromMs = try dueMsForDoctors(pending) else { continue }
+            waiting.append(.init(records, for: .holders([.practitioner]), fromMs: fromMs))
+        }
+        tracker.access.waitingWork.set("results", to: waiting)
+        return all
+    }
+
     /// When a result reaches somebody who may read it; `nil` if it never does.
     private func dueMs(of pending: PendingResult, for caller: Caller) throws -> UInt64? {
         if pending.requester == caller.person { return pending.criticalMs ?? pending.reportedMs }
-        guard caller.holds(.practitioner), let roles = try requesterRoles(of: pending) else {
-            return nil
-        }
+        return caller.holds(.practitioner) ? try dueMsForDoctors(pending) : nil
+    }
+
+    /// When a result reaches the doctors other than its requester.
+    private func dueMsForDoctors(_ pending: PendingResult) throws -> UInt64? {
+        guard let roles = try requesterRoles(of: pending) else { return nil }
         guard let criticalMs = pending.criticalMs else {
             let hasLeft = roles.isSubset(of: [.patient, .guardian])
             return hasLeft ? pending.reportedMs : nil
@@ -170,7 +188,7 @@ final class ResultNotices: RecordNoticeSource {
     func takeUrgentRecipients(atMs nowMs: UInt64) async throws -> Set<Identifier> {
         let lastMs = mailed.withLock { $0.atMs }
         guard nowMs >= lastMs + ResultNotices.mailPauseMs || nowMs < lastMs else { return [] }
-        let critical = try await tracker.pending().filter { $0.criticalMs != nil }
+        let critical = try await pending().filter { $0.criticalMs != nil }
         let requesters = critical.compactMap { result in result.requester.map { ($0, result) } }
         let doctors = try coveringDoctors(of: critical, atMs: nowMs)
         let superiors = try await escalations(atMs: nowMs).map { ($0.person, $0.result) }

@@ -87,6 +87,12 @@ final class Conversations: Sendable {
     func waiting(for reader: RecordReader) async throws -> [Entry] {
         let caller = reader.request.caller
         guard !Self.clinicians.isDisjoint(with: caller.roles) else { return [] }
+        let waiting = try await store.all(withKey: Conversation.waitingKey).map { entry in
+            let isOrdinary = entry.found.data.sensitivity.isEmpty
+            return WaitingWork.Item(
+                [entry.found], for: .holders(isOrdinary ? Self.clinicians : [.practitioner]))
+        }
+        access.waitingWork.set(Conversation.kind, to: waiting)
         return try await all(Conversation.waitingKey, reader).filter {
             $0.value.author != caller.person
         }
@@ -100,7 +106,8 @@ final class Conversations: Sendable {
             guard person.id != conversation.author, !roles.isDisjoint(with: person.knownRoles),
                 let reader = try access.listener(person.id, .treat)
             else { return false }
-            return try permit(conversation, reader) != nil
+            // They will treat the patient while it waits.
+            return try permit(conversation, reader.beyondTreatingTeam) != nil
         }
     }
 

@@ -226,7 +226,8 @@ extension QuestionnaireHandler {
 
     /// A reader for the clinician who made the request, if they could still see the answers.
     private func clinician(of request: PatientRequest) throws -> RecordReader {
-        guard let clinician = try reader.access.listener(request.stored.sidecar.author, .treat),
+        let author = try reader.access.listener(request.stored.sidecar.author, .treat)
+        guard let clinician = author?.beyondTreatingTeam,
             !QuestionnairesFeature.clinicians.isDisjoint(with: clinician.request.caller.roles),
             let found = try records.index.found(record: request.stored.row.record),
             try clinician.judge(found, .write).decision.isPermitted

@@ -63,7 +63,8 @@ final class DeviceService: Sendable {
             let caller = Caller(
                 person: person.id, member: person.member, roles: person.knownRoles, tier: .bearer,
                 key: nil, evidence: evidence)
-            let request = AccessRequest(caller, purpose: .usual(for: caller), workstation: via)
+            var request = AccessRequest(caller, purpose: .usual(for: caller), workstation: via)
+            request.isInterface = true
             let reader = try access.reader(request, access.trail(), records)
             return try reader.judge(found, .write).decision.isPermitted ? reader : nil
         }

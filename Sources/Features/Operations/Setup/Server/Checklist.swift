@@ -273,18 +273,11 @@ struct Checklist: RouteHandler {
     }
 
     private func sensitive() throws -> Check {
-        guard
-            let policy = try records.state.overlay.value(
-                .accessPolicy(of: node.identity.member), as: WireAccessPolicy.self)
-        else {
-            return Check(
-                .failed,
-                "All clinical staff here read all records, also on HIV or mental health.",
-                remedy: "We propose that only the treating team does.")
-        }
+        let policy = try records.state.accessPolicy(of: node.identity.member)
         let who =
             policy.needsRelationship
-            ? "Only the treating team reads" : "Every doctor and nurse reads"
+            ? "Only the treating team, or a clinician who gives a reason, reads"
+            : "Every doctor and nurse reads"
         let classes = Choice<Sensitivity>(bits: policy.restricted).codes.joined(separator: ", ")
         return Check(
             .passed,

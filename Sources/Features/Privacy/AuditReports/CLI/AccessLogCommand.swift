@@ -57,6 +57,7 @@ struct AccessListCommand: RouteCommand {
             roles?.joined(separator: ","), detail("kind"),
             detail("queries").flatMap { Int($0) }.map { "for research (queries: \($0))" },
             application.map { "through \($0)" }, detail("member").map { "at \($0)" },
+            detail("reason").map { "reason: \($0)" },
             AccessText.basis(detail("rule") ?? ""),
         ].compactMap { $0 }.joined(separator: "  ")
     }
@@ -164,7 +165,7 @@ struct AccessCheckCommand: ParsableCommand {
 
 extension AuditReportsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .privacy: [AccessLogCommand.self]
+        .privacy: [AccessLogCommand.self, OpenChartCommand.command]
     ]
 }
 
@@ -188,7 +189,10 @@ struct AccessReportCommand: RouteCommand {
     func call() throws -> PrintedCall {
         try ReadReport.route.call(query: ["days": "\(days)"]).printing(
             nothing: "no reads to review"
-        ) { $0.reads.map(Self.line) + ($0.failedLogIns ?? []).map(\.line) }
+        ) { report in
+            report.reads.map(Self.line) + (report.openings ?? []).map(\.line)
+                + (report.failedLogIns ?? []).map(\.line)
+        }
     }
 
     /// The reader, the patient, the reasons, and the numbers of the audit events.

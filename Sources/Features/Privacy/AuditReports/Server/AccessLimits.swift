@@ -68,6 +68,8 @@ final class AccessLimits: Sendable {
 
     /// Reads by the patient, in an emergency, under a legal duty or for an order are not counted.
     private static let exempt = Set([AccessStep.own, .emergency, .duty, .order].map(\.rawValue))
+    /// A relationship may rest on no more than a reason that the reader gave.
+    private static let watched = Set([AccessStep.ownCare, .relationship].map(\.rawValue))
     private static let counted = Set([AccessNote.Kind.opening, .export].map(\.rawValue))
 
     private let access: AccessControl
@@ -171,7 +173,7 @@ final class AccessLimits: Sendable {
 
     /// Interfaces and applications are not watched, nor reads that a consent or an order explains.
     private func watch(_ event: WireAccessReceipt) throws {
-        guard event.rule == AccessStep.ownCare.rawValue, Self.counted.contains(event.kind),
+        guard Self.watched.contains(event.rule), Self.counted.contains(event.kind),
             !event.hasTold, event.client.isEmpty, Digest(event.evidence) != .zero,
             let patient = Identifier(event.subject), let person = Identifier(event.person)
         else { return }

@@ -11,7 +11,15 @@ struct AuditFindings {
         let address: String
     }
 
+    /// A chart that somebody opened with a reason.
+    struct Opening: Hashable {
+        let person, subject: Identifier
+        let reason: OpeningReason
+    }
+
     var reads: [InsiderReport.Suspicion] = []
+    /// With the time of the last read.
+    var openings: [Opening: UInt64] = [:]
     var failedLogIns: [Attempts: (count: Int, lastMs: UInt64)] = [:]
 
     fileprivate mutating func add(_ failure: FailedLogIn) {
@@ -54,6 +62,12 @@ extension AccessControl {
             // What is read at another member, its own officers look at.
             for var receipt in receipts where Identifier(receipt.member) == member {
                 if let failure = FailedLogIn(receipt) { findings.add(failure) }
+                if let reason = OpeningReason(receipt), let person = Identifier(receipt.person),
+                    let subject = Identifier(receipt.subject)
+                {
+                    findings.openings[.init(person: person, subject: subject, reason: reason)] =
+                        receipt.atMs
+                }
                 // What another member says of who treats a patient explains as much as a consent.
                 if receipt.rule == AccessStep.relationship.rawValue,
                     try Digest(receipt.basis).flatMap(state.basis) != nil

@@ -109,14 +109,11 @@ struct RegistrationPage: CareHandler {
         ]
     }
 
-    /// The field that opens a visit. Where staff see only the patients they treat, a doctor or
-    /// nurse must fill it in, because they could not open the new chart otherwise.
+    /// The field that opens a visit.
     private func visitField() async throws -> Field {
         var field = try await care.staff.clinicianField(localized("Open a visit now with"))
-        field.isRequired =
-            try records.state.accessPolicy(of: caller.member).needsRelationship
-            && care.may(CareRoles.clinicians)
-        if !field.isRequired { field.initial = "" }
+        field.isRequired = false
+        field.initial = ""
         return field
     }
 
@@ -226,7 +223,7 @@ struct RegistrationPage: CareHandler {
                 try CareRecord(match.stored).name,
                 path: isOpen == true
                     ? "/patients/\(match.row.fhirID)"
-                    : EntryForm.visit.path(match.row.fhirID) + "?match=\(match.row.record)",
+                    : EntryForm.visit.path(match.row.fhirID),
                 detail: match.summary, badge: match.isCopy ? localized("At another member") : nil)
         }
         form.introduction = { html in

@@ -46,7 +46,7 @@ extension EntryForm {
     static let visit = EntryForm(
         name: "visit", label: translatable("Open visit"), title: translatable("Open a visit"),
         button: translatable("Open visit"),
-        roles: CareRoles.reception, query: ["appointment", "match"], isDeskWork: true,
+        roles: CareRoles.reception, query: ["appointment"], isDeskWork: true,
         fields: { chart in
             let booked = try await chart.dueAppointment()
             if booked == nil { try await chart.introduceNextAppointment() }

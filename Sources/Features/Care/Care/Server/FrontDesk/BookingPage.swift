@@ -10,7 +10,7 @@ struct BookingPage: CareHandler {
         let words = try parameters.value("q") ?? ""
         let found =
             words.allSatisfy(\.isWhitespace)
-            ? nil : try await handlers.found(words, reader, orSimilar: true)
+            ? nil : try await handlers.found(words, reader.forFinding(), orSimilar: true)
         var rows = [(path: String, patient: JSONView)]()
         for patient in try found?.versions.map({ try CareRecord($0, for: reader) }) ?? [] {
             // Only this member's current record of a patient can be booked.

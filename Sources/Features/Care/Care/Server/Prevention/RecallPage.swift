@@ -5,6 +5,12 @@ import Terminology
 struct RecallPage: CareHandler {
     let care: CareReader
 
+    init(care: CareReader) {
+        var care = care
+        care.reader = care.reader.forRecalls()
+        self.care = care
+    }
+
     private typealias Rows = [DiagnosisGroup.Match: [[Cell]]]
 
     private static let undone = ["cancelled", "not-done", "registered", "planned", "noshow"]

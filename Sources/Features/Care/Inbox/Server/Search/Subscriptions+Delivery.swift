@@ -26,7 +26,7 @@ extension Subscriptions {
     {
         let kept = entry.kept
         let options = entry.options
-        guard let reader = try listener(for: kept)?.sending(to: receiver(of: entry)) else {
+        guard let reader = try reader(for: entry)?.sending(to: receiver(of: entry)) else {
             return try end(id)
         }
         if let hold = access.hold(on: reader.request.caller.person) { throw hold }

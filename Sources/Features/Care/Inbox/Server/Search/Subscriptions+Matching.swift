@@ -35,7 +35,7 @@ extension Subscriptions {
         let newest = writes.outbox.height
         guard entry.revision != writes.revision || entry.arrivals != arrivals else { return }
         // Copies are still matched during an outage. Only their delivery waits.
-        guard let reader = try listener(for: entry.kept)?.unattended.ignoringLease else {
+        guard let reader = try reader(for: entry)?.unattended.ignoringLease else {
             return try end(id)
         }
         // A suspension is temporary, so what is written meanwhile must not count as hidden.

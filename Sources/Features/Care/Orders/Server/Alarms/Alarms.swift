@@ -92,6 +92,12 @@ final class Alarms: RecordNoticeSource {
         let start = ContinuousClock.now
         if start >= before.freshUntil {
             let alarms = try await search(beside: before.alarms).sorted { $0.sinceMs > $1.sinceMs }
+            let waiting = alarms.map { alarm in
+                let delayMs = alarm.doctors.isEmpty ? 0 : ResultNotices.escalationMs
+                return WaitingWork.Item(
+                    [alarm.found], for: .holders([.practitioner]), fromMs: alarm.sinceMs + delayMs)
+            }
+            access.waitingWork.set("alarms", to: waiting)
             let excess = ContinuousClock.now - start - Self.quickSearch
             last.withLock { $0 = (.now + excess * Self.reuseFactor, alarms) }
         }

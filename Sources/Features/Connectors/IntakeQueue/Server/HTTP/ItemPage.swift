@@ -148,7 +148,7 @@ extension RecordReader {
         async throws -> String
     {
         // Only a whole number counts: a part of a name may find somebody whom nobody meant.
-        let found = try await handlers.found(words, self).versions.filter { stored in
+        let found = try await handlers.found(words, forFinding()).versions.filter { stored in
             try stored.parsed().identifiers
                 .contains { $0.value?.lowercased() == words.lowercased() }
         }

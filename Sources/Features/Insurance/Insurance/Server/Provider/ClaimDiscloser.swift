@@ -32,7 +32,7 @@ struct ClaimDiscloser: InsurancePart {
     ///   record may have been moved to another patient since.
     func cited(by claim: JSONView, _ reader: RecordReader, isNew: Bool = false) throws -> [Cited] {
         // A clerk bills for diagnoses that she may not read.
-        let reader = reader.withoutRoleLimits()
+        let reader = reader.withoutRoleLimits().beyondTreatingTeam
         func find(_ text: String?) throws -> FoundRecord? {
             guard case .relative(let type, let id, _) = ReferenceTarget(text ?? "") else {
                 return nil

@@ -17,11 +17,11 @@ final class WriteForwarder: RequestForwarder, ClosableService {
         "connection", "keep-alive", "transfer-encoding", "content-length", "expect", "host",
         "upgrade", "te", "date", "cairn-forwarded", "cairn-primary-height",
     ]
-    /// What each node keeps for itself: sign-in, exports, invitations and guests.
+    /// What each node keeps for itself: sign-in, exports, invitations, guests and opened charts.
     private static let localPaths = [
         "/oauth/", "/console/", "/api/v1/tokens", "/api/v1/people/", "/api/v1/witness/",
         "/api/v1/network/invitations", "/fhir/_export", "/api/v1/guests",
-        "/guests", "/members",
+        "/guests", "/members", "/chart-openings", "/api/v1/chart-openings",
     ]
     /// Reads of what only the primary knows.
     private static let primaryPaths = [

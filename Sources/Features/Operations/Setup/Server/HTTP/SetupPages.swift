@@ -94,7 +94,7 @@ struct SetupPages: RouteHandler {
         let options: [Field.Option] = [
             (
                 "team",
-                "The treating team: those named in a visit, appointment or order, and staff on duty"
+                "Those named in a visit, appointment or order, and clinicians who give a reason"
             ),
             (
                 "consent",
@@ -124,8 +124,6 @@ struct SetupPages: RouteHandler {
                 policy.needsRelationship = false
                 policy.restricted = 0
             }
-            // The default, spelled out, so that the ledger has an entry for every answer.
-            if policy.readers.isEmpty { policy.readers = "name" }
             let answer = options.first { $0.value == values["readers"] }?.label ?? ""
             return try await signaturePage(
                 SignatureRequest(

@@ -17,6 +17,8 @@ package struct AccessEntry: Codable, Sendable {
     package var types: Set<String> = []
     /// The name of the application through which they read, if any.
     package var application: String?
+    /// Why they opened the chart, if they did not treat the patient.
+    package var reason: OpeningReason?
     package let isEmergency: Bool
     /// The latest of these accesses, in ms since 1970.
     package let lastMs: Int64
@@ -89,6 +91,7 @@ extension AccessEntry {
                     try handlers.authenticator.clients().client(group.client)?.name ?? group.client
             }
             entry.kinds.insert(receipt.use)
+            entry.reason = entry.reason ?? OpeningReason(receipt)
             for record in receipt.records where entry.types.count <= AccessEntry.typesMax {
                 let row = try Identifier(record).flatMap { try records.index.current(record: $0) }
                 if let row { entry.types.insert(row.type) }

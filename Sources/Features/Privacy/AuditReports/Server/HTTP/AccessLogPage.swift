@@ -38,6 +38,7 @@ extension AccessLogHandler {
             if receipt.rule == AccessStep.emergency.rawValue {
                 lookers[place].usedBreakGlass = true
             }
+            if let reason = OpeningReason(receipt) { lookers[place].reasons.insert(reason) }
         }
         let names = try await names(of: lookers.compactMap(\.person))
         for place in lookers.indices {
@@ -78,6 +79,7 @@ private struct Looker {
     let lastMs: Int64
     var name = ""
     var usedBreakGlass = false
+    var reasons: Set<OpeningReason> = []
     /// By kind of receipt.
     var counts: [String: Int] = [:]
 
@@ -123,6 +125,9 @@ private struct Looker {
             }
             html.element(
                 "p", localized("\(Local.joined(acts)); last on \(Local.minute(lastMs))"))
+            for reason in OpeningReason.allCases where reasons.contains(reason) {
+                html.element("p", reason.sentence)
+            }
             if usedBreakGlass {
                 html.element("p", localized("Used emergency (break-glass) access."))
             }

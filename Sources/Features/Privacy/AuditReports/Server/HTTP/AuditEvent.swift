@@ -66,6 +66,7 @@ struct AuditEvent {
     private var details: [JSONObject] {
         [
             ("kind", receipt.kind), ("rule", receipt.rule), ("basis", Hex.encode(receipt.basis)),
+            ("reason", OpeningReason(receipt)?.rawValue ?? ""),
             ("records", "\(receipt.records.count)"), ("member", member ?? ""),
             ("tier", isRequest ? "\(receipt.tier)" : ""),
             ("queries", queries.map { "\($0.count)" } ?? ""),

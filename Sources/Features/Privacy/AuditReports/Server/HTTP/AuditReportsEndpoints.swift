@@ -1,7 +1,7 @@
 package import CairnKit
 
 extension AuditReportsFeature: EndpointProvider {
-    package static let endpoints = reports + LimitHandler.endpoints
+    package static let endpoints = reports + LimitHandler.endpoints + OpeningHandler.endpoints
 
     private static let reports: [Endpoint] = [
         .page(

@@ -48,6 +48,10 @@ extension AccessLogHandler {
         let findings = try await node.findings(sinceMs: now - min(now, Duration.days(days).ms))
         let found = findings.reads
         let failures = try await failedLogIns(in: findings).map { WorkItem($0.line, path: nil) }
+        let opened = try await openings(in: findings).map { opening in
+            let id = opening.patient?.split(separator: "/").last
+            return WorkItem(opening.line, path: id.map { "/patients/\($0)/access" })
+        }
         var reads: [(suspicion: InsiderReport.Suspicion, patient: VersionRow)] = []
         for read in found.prefix(Self.suspicionsShown) {
             let rows = try records.index.records(ofSubject: read.subject, type: "Patient")
@@ -81,6 +85,11 @@ extension AccessLogHandler {
                 html.paragraph(
                     "\(found.count - Self.suspicionsShown) more are not shown. Choose a "
                         + "shorter period.", style: "quiet")
+            }
+            html.section(
+                "Charts opened with a reason", id: "openings", listing: opened, empty: "None.")
+            if findings.openings.count > opened.count {
+                html.paragraph("Earlier ones are not shown.", style: "quiet")
             }
             html.section("Failed logins", id: "failed-logins", listing: failures, empty: "None.")
         }

@@ -13,6 +13,19 @@ struct ReadReport: Codable {
         let records, patients: Int?
     }
 
+    /// A chart that a clinician opened by giving a reason.
+    struct Opening: Codable {
+        let person: String
+        let personName, patient: String?
+        let reason: OpeningReason
+        let lastMs: UInt64
+
+        var line: String {
+            "\(AccessText.person(person, name: personName)) opened \(patient ?? "an erased chart"), "
+                + "last on \(FHIRTime.minute(Int64(clamping: lastMs))). \(reason.sentence)"
+        }
+    }
+
     /// The failed logins by one method, from one address.
     struct FailedLogIns: Codable {
         let method, address: String
@@ -30,6 +43,7 @@ struct ReadReport: Codable {
     static let route = Route<NoBody, ReadReport>(.get, "/api/v1/access/report")
 
     let reads: [Read]
+    let openings: [Opening]?
     let failedLogIns: [FailedLogIns]?
 }
 
@@ -69,7 +83,25 @@ extension AccessLogHandler {
                     patient: try node.reference(ofSubject: read.subject),
                     reasons: read.reasons.map(\.rawValue), receipts: read.receipts,
                     records: read.records, patients: read.patients)
-            }, failedLogIns: try await failedLogIns(in: findings))
+            }, openings: try await openings(in: findings),
+            failedLogIns: try await failedLogIns(in: findings))
+    }
+
+    /// The newest first. Whoever sees them leaves an audit event for each patient.
+    func openings(in findings: AuditFindings) async throws -> [ReadReport.Opening] {
+        let all = findings.openings.sorted { $0.value > $1.value }.prefix(Self.reportedMax)
+        guard !all.isEmpty else { return [] }
+        var request = try reader.request
+        request.purpose = .hoperat
+        try await node.access.log.keep(
+            request, Set(all.map(\.key.subject)).sorted().map { AccessNote(.listing, of: $0, nil) })
+        let names = try await names(of: all.map(\.key.person))
+        return try all.map { opening, lastMs in
+            ReadReport.Opening(
+                person: "\(opening.person)", personName: names[opening.person],
+                patient: try node.reference(ofSubject: opening.subject), reason: opening.reason,
+                lastMs: lastMs)
+        }
     }
 
     /// The most frequent first.

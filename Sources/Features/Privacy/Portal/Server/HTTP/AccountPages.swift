@@ -36,6 +36,7 @@ private struct AccessHistory {
                         if let name = entry.application {
                             html.text(" " + localized("Through the application \(name)."))
                         }
+                        if let reason = entry.reason { html.text(" " + reason.sentence) }
                     }
                     if entry.isEmergency {
                         html.element(

@@ -1,0 +1,51 @@
+import CivilTime
+package import LedgerCore
+import Synchronization
+
+/// Why a clinician opens the chart of a patient whom they do not treat.
+///
+/// The list is closed, because audit events outlast an erasure and must hold no typed text.
+package enum OpeningReason: String, CaseIterable, Codable, Sendable {
+    case care, cover, advice
+    case followUp = "follow-up"
+    case enquiry, review
+
+    /// The basis of each audit event for a read that was made for this reason.
+    package var basis: Digest { .sha256(Array("cairn chart opening \(rawValue)".utf8)) }
+
+    private static let byBasis = Dictionary(uniqueKeysWithValues: allCases.map { ($0.basis, $0) })
+
+    /// The reason that the reader gave; `nil` if the event has another basis.
+    package init?(_ event: WireAccessReceipt) {
+        guard let reason = Digest(event.basis).flatMap({ Self.byBasis[$0] }) else { return nil }
+        self = reason
+    }
+}
+
+/// The charts that clinicians have opened with a reason.
+///
+/// They are held in memory, so that opening needs neither the ledger nor the primary. The audit log
+/// is their record, and after a restart the clinician gives the reason again.
+final class ChartOpenings: Sendable {
+    private struct Key: Hashable {
+        let person, subject: Identifier
+    }
+
+    /// A long shift.
+    private static let lastsMs = Duration.hours(12).ms
+
+    private let open = Mutex<[Key: (reason: OpeningReason, untilMs: UInt64)]>([:])
+
+    func add(_ reason: OpeningReason, for subject: Identifier, by person: Identifier, nowMs: UInt64)
+    {
+        open.withLock { open in
+            open = open.filter { $0.value.untilMs > nowMs }
+            open[Key(person: person, subject: subject)] = (reason, nowMs + Self.lastsMs)
+        }
+    }
+
+    func reason(for subject: Identifier, by person: Identifier, nowMs: UInt64) -> OpeningReason? {
+        open.withLock { $0[Key(person: person, subject: subject)] }
+            .flatMap { $0.untilMs > nowMs ? $0.reason : nil }
+    }
+}

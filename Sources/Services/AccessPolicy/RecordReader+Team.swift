@@ -1,0 +1,72 @@
+import AccessAudit
+import Contracts
+import Identity
+import LedgerCore
+import NodeSupport
+package import RecordStore
+import SearchIndex
+
+/// What staff reach beyond the patients whom they treat: their own entries, and any one chart for
+/// which they give a reason.
+extension RecordReader {
+    /// How much of a chart is closed to the caller until they give a reason.
+    package enum Closure: Sendable { case whole, sensitive }
+
+    /// Whether the caller could open a chart with a reason. An application cannot give one.
+    package var mayOpenCharts: Bool {
+        environment.needsRelationship && caller.member == access.member && caller.isClinical
+            && request.caller.scope == nil && access.hold(on: caller.person) == nil
+    }
+
+    /// A copy for a search by name or number, in which a clinician finds the chart to open.
+    package func forFinding() -> RecordReader { mayOpenCharts ? forRegistration() : self }
+
+    /// What a reason would open of a local Patient's chart, whatever it contains; `nil` for nothing.
+    package func closure(of patient: VersionRow) throws -> Closure? {
+        guard mayOpenCharts, let data = try records.index.found(record: patient.record)?.data,
+            data.share == nil, let subject = data.subject, !request.own.contains(subject)
+        else { return nil }
+        let subjects = try [subject] + mergedSubjects(with: data)
+        func treats(isNamed: Bool) throws -> Bool {
+            try subjects.contains {
+                try access.treatment(of: $0, by: caller, isNamed: isNamed) != nil
+            }
+        }
+        return try treats(isNamed: true) ? nil : treats(isNamed: false) ? .sensitive : .whole
+    }
+
+    /// Whether the caller can read a Patient only after giving a reason.
+    package func needsReason(forPatient id: String) throws -> Bool {
+        guard mayOpenCharts, let found = try records.index.found(type: "Patient", fhirID: id),
+            !found.row.deleted
+        else { return false }
+        return try !mayRead(found) && forRegistration().mayRead(found)
+    }
+
+    /// Puts the caller on a patient's treating team for a shift. Objections and role limits hold.
+    ///
+    /// - Throws: `NodeError.notFound` if the Patient is absent or hidden from the caller.
+    package func openChart(ofPatient id: String, because reason: OpeningReason) throws {
+        guard mayOpenCharts else {
+            _ = try require(.read, type: "Patient", id: id)
+            return
+        }
+        if let found = try records.index.found(type: "Patient", fhirID: id),
+            let subject = found.data.subject, try forRegistration().mayRead(found)
+        {
+            access.openings.add(reason, for: subject, by: caller.person, nowMs: access.clock())
+        }
+        // Its audit event has the reason.
+        _ = try require(.read, type: "Patient", id: id)
+    }
+
+    /// Whether the caller wrote a record's current version lately, and so may read it back.
+    func isOwnEntry(_ row: VersionRow) throws -> Bool {
+        guard environment.needsRelationship, caller.member == access.member,
+            try row.lastUpdatedMs + Int64(clamping: access.treatmentMs)
+                >= Int64(clamping: access.clock())
+        else { return false }
+        return try RoleMark.isWritten(
+            by: caller.person, records.index.ask { try $0.entries(row.record) })
+    }
+}

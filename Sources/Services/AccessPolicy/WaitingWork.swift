@@ -1,0 +1,61 @@
+import Contracts
+package import LedgerCore
+package import RecordStore
+import Synchronization
+
+/// Who treats a patient because something of theirs waits, such as a critical result or a message.
+///
+/// Without it, that would reach nobody once the patient's last visit is a month ago. A feature
+/// states its items whenever it has searched for them with the node's own rights, which it does
+/// before it lists them for anybody.
+package final class WaitingWork: Sendable {
+    /// Something that waits for a person, or for any holder of some roles.
+    package struct Item: Sendable {
+        /// Who can deal with it.
+        package enum Recipient: Sendable {
+            case person(Identifier)
+            case holders(Set<Role>)
+        }
+
+        fileprivate let subject: Identifier?
+        fileprivate let isSensitive: Bool
+        fileprivate let recipient: Recipient
+        fileprivate let fromMs: UInt64
+
+        /// - Parameter records: what waits. If one is sensitive, the recipient counts as named.
+        package init(_ records: [FoundRecord], for recipient: Recipient, fromMs: UInt64 = 0) {
+            subject = records.first?.data.subject
+            isSensitive = records.contains { !$0.data.sensitivity.isEmpty }
+            self.recipient = recipient
+            self.fromMs = fromMs
+        }
+    }
+
+    /// The basis of the audit events for reads that this permits.
+    private static let basis = Digest.sha256(Array("cairn waiting work".utf8))
+
+    /// By kind, then by patient.
+    private let items = Mutex<[String: [Identifier?: [Item]]]>([:])
+
+    /// Replaces all items of a kind.
+    package func set(_ kind: String, to waiting: [Item]) {
+        let byPatient = Dictionary(grouping: waiting, by: \.subject)
+        items.withLock { $0[kind] = byPatient }
+    }
+
+    /// The basis on which a person treats a patient; `nil` if nothing waits for them.
+    func basis(
+        for subject: Identifier, _ person: Identifier, holding roles: [Role], isNamed: Bool,
+        nowMs: UInt64
+    ) -> Digest? {
+        let waiting = items.withLock { $0.values.flatMap { $0[subject] ?? [] } }
+        let isWanted = waiting.contains { item in
+            guard item.fromMs <= nowMs, item.isSensitive || !isNamed else { return false }
+            return switch item.recipient {
+            case .person(let named): named == person
+            case .holders(let wanted): !wanted.isDisjoint(with: roles)
+            }
+        }
+        return isWanted ? Self.basis : nil
+    }
+}

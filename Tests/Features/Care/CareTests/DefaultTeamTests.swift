@@ -1,0 +1,188 @@
+import CairnKit
+import TestSupport
+import Testing
+
+@testable import NodeTestSupport
+
+/// Who reads a chart at a member that has chosen nothing.
+@Suite(.features) struct DefaultTeamTests {
+    private static let hiv = #","code":{"text":"HIV infection"}"#
+    private static let asthma = #","code":{"text":"Asthma"}"#
+
+    private func withDefaults(_ body: (TestNetwork) async throws -> Void) async throws {
+        try await TestNetwork.$hasDefaultPolicy.withValue(true) {
+            try await TestNetwork.with(
+                ["Clinic"], configure: { $0.founding.kind = .practice }, body)
+        }
+    }
+
+    private func subject(_ id: String) -> String { #","subject":{"reference":"Patient/\#(id)"}"# }
+
+    private func register(_ id: String, at site: TestMember) async throws {
+        try await site.put("Patient", id, #","name":[{"family":"Reed\#(id)"}]"#)
+        try await site.put("Condition", "plain-\(id)", subject(id) + Self.asthma)
+        try await site.put("Condition", "secret-\(id)", subject(id) + Self.hiv)
+    }
+
+    private func open(_ id: String, as person: TestPerson) async throws -> Int {
+        try await person.post(
+            "/api/v1/chart-openings", json: #"{"patient":"\#(id)","reason":"cover"}"#
+        ).status
+    }
+
+    /// Random visits, reasons and waits, against a model of who is named and who is on duty.
+    @Test func staffReadThePatientsWhomTheyTreat() async throws {
+        var random = SeededGenerator(announcing: #function)
+        try await withDefaults { net in
+            let site = net[0]
+            let nurses = [try await site.enrol(.nurse), try await site.enrol(.nurse)]
+            let staff = try await nurses + [site.enrol(.practitioner), site.enrol(.practitioner)]
+            let patients = ["a", "b", "c"]
+            for id in patients { try await register(id, at: site) }
+            var day = 0
+            // By patient, the day of the last visit that names each person.
+            var named: [String: [Identifier: Int]] = [:]
+            var opened: [String: Set<Identifier>] = [:]
+            var visiting: Set<String> = []
+            for step in 0..<(Soak.isOn ? 200 : 12) {
+                let id = patients[Int.random(in: 0..<3, using: &random)]
+                let person = staff[Int.random(in: 0..<4, using: &random)]
+                switch Int.random(in: 0..<6, using: &random) {
+                case 0, 1:
+                    let now = Instant.format(Int64(net.nowMs))
+                    try await site.put(
+                        "Encounter", "e\(step)",
+                        subject(id) + #","status":"finished","class":{"code":"AMB"},"#
+                            + #""period":{"start":"\#(now)","end":"\#(now)"},"#
+                            + #""participant":[{"individual":{"identifier":"#
+                            + #"{"system":"urn:cairn:person","value":"\#(person.id)"}}}]"#)
+                    named[id, default: [:]][person.id] = day
+                    visiting.insert(id)
+                case 2, 3:
+                    #expect(try await open(id, as: person) == 200)
+                    opened[id, default: []].insert(person.id)
+                default:
+                    // No sum of these is 30, the day on which a relationship ends.
+                    let days = Bool.random(using: &random) ? 4 : 20
+                    try await net.pass(days: Int64(days))
+                    day += days
+                    opened = [:]
+                    visiting = []
+                }
+                for reader in staff {
+                    var expected: Set<String> = []
+                    for id in patients {
+                        let isNamed =
+                            named[id]?[reader.id].map { day - $0 < 30 } == true
+                            || opened[id]?.contains(reader.id) == true
+                        let isOnDuty =
+                            visiting.contains(id) && nurses.contains { $0.id == reader.id }
+                        if isNamed || isOnDuty { expected.insert("plain-\(id)") }
+                        if isNamed { expected.insert("secret-\(id)") }
+                    }
+                    let found = try await reader.find("Condition").compactMap { $0.at("id") }
+                    #expect(Set(found) == expected, "step \(step)")
+                    let status = try await reader.get("/fhir/Condition/secret-\(id)").status
+                    #expect((status == 200) == expected.contains("secret-\(id)"), "step \(step)")
+                }
+            }
+        }
+    }
+
+    @Test func aReasonOpensOneChartAndIsShownToThePatientAndTheOfficer() async throws {
+        try await withDefaults { net in
+            let site = net[0]
+            let doctor = try await site.enrol(.practitioner)
+            let patient = try await site.enrolPatient("41", #","name":[{"family":"Reed"}]"#)
+            try await site.put("Condition", "c", subject("41") + Self.hiv)
+            try await register("other", at: site)
+            #expect(try await !doctor.get("/patients").shows("Reed"))
+            #expect(try await doctor.get("/patients?q=Reed").shows("/patients/41"))
+            #expect(try await doctor.get("/patients/41").status == 303)
+            #expect(try await doctor.get("/chart-openings/41").shows("Reed", "Covering for"))
+            #expect(try await doctor.find("Condition").isEmpty)
+
+            try await doctor.save("/chart-openings/41", ["reason": "advice"])
+            #expect(try await doctor.get("/patients/41").shows("HIV infection"))
+            #expect(try await doctor.find("Condition").count == 1)
+            for page in ["access", "access-log"] {
+                #expect(try await patient.get("/patients/41/\(page)").shows("Advising a colleague"))
+            }
+            // The first administrator is the privacy officer.
+            let report = try await site.administrator.get("/access-report")
+            #expect(report.shows("opened Patient/41", "Advising a colleague"), "\(report.text)")
+
+            let nurse = try await site.enrol(.nurse)
+            try await patient.consent(about: "41", #""type":"deny""#)
+            #expect(try await open("41", as: nurse) == 404)
+            #expect(try await open("nobody", as: nurse) == 404)
+            #expect(try await open("other", as: site.enrol(.registrationClerk)) == 403)
+        }
+    }
+
+    @Test func aSoleClinicianAndAnAuthorKeepTheirReach() async throws {
+        try await withDefaults { net in
+            let site = net[0]
+            try await register("a", at: site)
+            _ = try await site.enrol(.registrationClerk)
+            try await net.pass(days: 31)
+            #expect(try await site.administrator.find("Condition").count == 2)
+
+            let nurse = try await site.enrol(.nurse)
+            #expect(try await site.administrator.find("Condition").isEmpty)
+            let own = #"{"resourceType":"Condition""# + subject("a") + Self.hiv + "}"
+            #expect(try await nurse.post("/fhir/Condition", json: own).status == 201)
+            #expect(try await nurse.find("Condition").count == 1)
+
+            try await site.administrator.setPolicy(treatingOnly: false)
+            #expect(try await nurse.find("Condition").count == 3)
+        }
+    }
+
+    @Test func whatWaitsReachesStaffWhoDoNotTreatThePatientYet() async throws {
+        try await withDefaults { net in
+            let site = net[0]
+            let doctor = try await site.enrol(.practitioner)
+            let nurse = try await site.enrol(.nurse)
+            try await register("a", at: site)
+            try await register("b", at: site)
+            try await site.put(
+                "Observation", "potassium",
+                subject("a") + #","status":"final","#
+                    + #""code":{"coding":[{"system":"http://loinc.org","code":"2823-3"}]},"#
+                    + #""valueQuantity":{"value":7.1,"unit":"mmol/L","code":"mmol/L","#
+                    + #""system":"http://unitsofmeasure.org"}"#)
+            #expect(try await doctor.get("/home").shows("/results/Observation/potassium"))
+            #expect(try await doctor.get("/results/Observation/potassium").shows("Reeda", "7.1"))
+            #expect(try await doctor.find("Condition").compactMap { $0.at("id") } == ["plain-a"])
+            #expect(
+                try await doctor.get("/patients/a").shows("sensitive records, if there are any"))
+
+            for (diagnosis, isListed) in [("Asthma", true), ("HIV", false)] {
+                let list = try await nurse.save(
+                    "/care/recalls",
+                    [
+                        "name": "Due", "with": "Condition?code:text=\(diagnosis)",
+                        "without": "Immunization?vaccine-code=88", "months": "6",
+                    ])
+                #expect(try await nurse.get(list).shows("Reedb") == isListed)
+            }
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func theFirstAdministratorIsTheOfficerUntilOneIsAppointed(appointsSelf: Bool) async throws {
+        try await withDefaults { net in
+            let administrator = net[0].administrator
+            #expect(try await administrator.get("/access-limits").status == 200)
+            if appointsSelf {
+                let grant = PeopleCommand.grantRole(
+                    person: administrator.id, role: Role.privacyOfficer.rawValue)
+                try await administrator.stamp("people", grant.bytes)
+            }
+            _ = try await net[0].enrol(.privacyOfficer)
+            #expect(
+                try await administrator.get("/access-limits").status == (appointsSelf ? 200 : 403))
+        }
+    }
+}
