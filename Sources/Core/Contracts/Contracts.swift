@@ -41,16 +41,15 @@ package enum Contracts {
         /// cannot, because uncommitted content is kept only briefly (docs/design/vault.md).
         var isProposable: Bool { self == .members || self == .people }
 
-        /// Whether the contract affects membership. Proofs and snapshots carry all its
-        /// transactions.
+        /// Whether the contract affects membership. Snapshots carry all its transactions, and a
+        /// proof those that it needs.
         package var isMembership: Bool { isProposable || self == .approvals }
 
         /// Whether a node may sign this contract's commands for its member's people.
         var admitsOnBehalf: Bool { self == .records || self == .emergency }
     }
 
-    /// Whether a transaction affects membership. Proofs carry all of these, and they can be
-    /// replayed without records.
+    /// Whether a transaction affects membership. These can be replayed without records.
     package static func isMembership(_ transaction: UnverifiedTransaction) -> Bool {
         Name(rawValue: transaction.intent.contract).isMembership
     }

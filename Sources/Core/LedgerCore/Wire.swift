@@ -36,7 +36,7 @@ package enum WireLimit {
     package static let headerBytes = 1024
     /// A founding file: members with certificates, nodes, people.
     package static let genesisBytes = 1024 * 1024
-    /// A proof carries every membership transaction since genesis.
+    /// A proof may carry a file, and one made by 0.8.0 has every membership transaction.
     package static let proofBytes = 256 * 1024 * 1024
     /// FHIR transactions have up to 4,096 entries.
     package static let writesPerIntent = 4096

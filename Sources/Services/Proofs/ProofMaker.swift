@@ -16,6 +16,7 @@ package struct ProofMaker: Sendable {
     package let records: Records
     /// This node's certificates, used only in proofs.
     package let nodeCertificates: NodeCertificates
+    private let membership: MembershipSelector
 
     package init(
         identity: NodeIdentity, reader: LedgerReader, publication: Publication,
@@ -26,6 +27,7 @@ package struct ProofMaker: Sendable {
         self.publication = publication
         self.records = records
         self.nodeCertificates = nodeCertificates
+        membership = MembershipSelector(reader: reader, genesis: identity.genesis)
     }
 
     /// How long a proof waits for a checkpoint that covers it.
@@ -77,7 +79,7 @@ package struct ProofMaker: Sendable {
         let checkpoint = try await checkpoint(
             covering: max(seal.leaf, made?.header.logSize ?? 0), since: since)
         let tiles = reader.tiles(size: checkpoint.size)
-        let (empty, isNewest) = try base(checkpoint, tiles, since: since)
+        let (empty, isNewest) = try base(checkpoint, tiles, for: found.transaction, since: since)
         var proof = empty
         proof.subject = try proven(found, tiles)
         proof.seal = try proven(seal, tiles)
@@ -121,23 +123,36 @@ package struct ProofMaker: Sendable {
             key: key, height.map { .at($0) } ?? .newest(atLeast: 0))
         let checkpoint = try await checkpoint(covering: made.header.logSize, since: since)
         let tiles = reader.tiles(size: checkpoint.size)
-        var proof = try base(checkpoint, tiles, since: since).proof
+        var proof = try base(checkpoint, tiles, for: nil, since: since).proof
         proof.state = try wire(made, key: key, tiles)
+        return ProofFile.bytes(proof)
+    }
+
+    /// A stored proof of this ledger's state, without the people that it does not need. Those that
+    /// 0.8.0 stored name everybody.
+    package func trimmed(stateProof bytes: [UInt8]) throws -> [UInt8] {
+        var proof = try ProofFile.read(bytes)
+        let size = try Checkpoint(note: String(decoding: proof.checkpoint, as: UTF8.self)).size
+        let covered = try reader.membershipPlaces().filter { $0.place.leaf < size }
+        let needed = Set(try membership.select(for: nil, among: covered).map(\.place.leaf))
+        proof.membership.removeAll { !needed.contains($0.leaf) }
         return ProofFile.bytes(proof)
     }
 
     /// The common part of every proof (genesis, membership, checkpoint), and whether membership is
     /// unchanged since the checkpoint.
     private func base(
-        _ checkpoint: Checkpoint, _ tiles: TileReader, since: UInt64?
+        _ checkpoint: Checkpoint, _ tiles: TileReader, for subject: UnverifiedTransaction?,
+        since: UInt64?
     ) throws -> (proof: WireProof, isNewest: Bool) {
         var proof = WireProof()
         proof.version = ProofFile.version
         proof.genesis = identity.genesis.bytes.field
         proof.genesisSeal = try proven(try seal(ofBlock: 0), tiles)
-        let membership = try reader.membership()
-        let covered = membership.filter { $0.place.leaf < checkpoint.size }
-        proof.membership = try covered.map { try proven($0, tiles) }
+        let places = try reader.membershipPlaces()
+        let covered = places.filter { $0.place.leaf < checkpoint.size }
+        proof.membership = try membership.select(for: subject, among: covered)
+            .map { try proven($0, tiles) }
         proof.activations = try activations().filter { $0.leaf < checkpoint.size }
             .map { try proven($0, tiles) }
         // The members' cosignatures are what a proof rests on; the log's own line adds nothing, and
@@ -156,7 +171,7 @@ package struct ProofMaker: Sendable {
             proof.since.size = since
             proof.since.path = path.map { $0.bytes.field }
         }
-        return (proof, covered.count == membership.count)
+        return (proof, covered.count == places.count)
     }
 
     private func wire(

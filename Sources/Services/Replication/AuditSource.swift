@@ -79,7 +79,7 @@ package struct AuditSource: Sendable {
         else { throw NodeError(.damaged, "the log's tiles are missing or damaged") }
         head.edge = log.edge.map { $0.bytes.field }
         let tiles = reader.tiles(size: size)
-        let shown = try reader.membership()
+        let shown = try reader.membership(at: reader.membershipPlaces())
             .filter { found in
                 let intent = found.transaction.proposed ?? found.transaction.intent
                 // Include approvals, which show who was removed.

@@ -279,7 +279,7 @@ import Testing
         #expect(statuses.dropLast().allSatisfy { $0 == 400 } && statuses.last == 429)
     }
 
-    /// Each proof carries the whole history of keys and members, so its growth is limited.
+    /// Each snapshot carries the whole history of keys and members, so its growth is limited.
     @Test func membershipTransactionsAreRateLimited() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
@@ -292,13 +292,6 @@ import Testing
         let results = try await submit(items, key)
         #expect(results.dropLast().allSatisfy { $0.error.isEmpty && $0.receipt.refused.isEmpty })
         #expect(results.count == 65 && results.last?.error.hasPrefix("busy") == true)
-        // Each of them is there, also where a block has many.
-        let made = try await server.send(
-            "POST", "/fhir/Patient", json: #"{"resourceType":"Patient"}"#)
-        let record = try #require(made.headers["cairn-record"], "\(made.text)")
-        let proof = try await server.send("GET", "/api/v1/proofs/\(record)")
-        let known = try ProofFile.read(proof.body).membership
-        #expect(Set(known.map(\.leaf)).count == known.count && known.count >= 65)
     }
 
     /// Each transaction carries the same signature 64 times.

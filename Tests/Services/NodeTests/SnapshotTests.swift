@@ -216,7 +216,8 @@ struct SnapshotTests {
         let other = try await CairnNode.open(
             NodeConfiguration(directory: copy), clock: { clock.now() })
         let proof = try await other.proofs.proof(ofState: StateKey.parameters.bytes)
-        #expect(try ProofFile.read(proof).membership.count == report.membership)
+        let kept = try other.reader.membership(at: other.reader.membershipPlaces())
+        #expect(kept.count == report.membership)
         #expect(
             try ProofVerifier(trust: trust, contracts: .standard).verify(proof).state?.value != nil)
         try other.close()

@@ -408,7 +408,7 @@ async function checkMembership(c) {
   const seal = new Message(c.genesis);
   require(seal.messages(2).length > 0, localized("the genesis is not signed"));
   const words = `${localizedPlural("{0} member", "{0} members", c.members.size)}, `
-    + localizedPlural("{0} change since the founding", "{0} changes since the founding", c.membership.length);
+    + localizedPlural("{0} change in the proof", "{0} changes in the proof", c.membership.length);
   if (!c.proposals) return words;
   return { open: localized("{0}; use cairn verify to check whether {1} took effect", words, localizedPlural("{0} proposal", "{0} proposals", c.proposals)) };
 }

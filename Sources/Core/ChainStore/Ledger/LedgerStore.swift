@@ -158,7 +158,7 @@ package struct LedgerCommit: Sendable {
     package var nodes: [(key: [UInt8], value: [UInt8]?)] = []
     package var tiles: [(level: UInt8, index: UInt64, bytes: [UInt8])] = []
     package var transactions: [(id: Digest, place: TransactionPlace)] = []
-    /// The transactions that change members or people: few, and every proof carries them all.
+    /// The transactions that change members or people, which proofs select from.
     package var membership: [(id: Digest, place: TransactionPlace)] = []
 
     package init(height: UInt64, head: [UInt8], block: BlockPlace) {

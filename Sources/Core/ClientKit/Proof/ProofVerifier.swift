@@ -7,7 +7,7 @@ package import LedgerCore
 /// trusted keys signed. The contracts replay members and people from transactions in that log, and
 /// a quorum of their validators must have cosigned the checkpoint.
 ///
-/// A proof may omit unrelated membership transactions. That cannot forge a record, since the
+/// A proof omits unrelated membership transactions. That cannot forge a record, since the
 /// cosigned log holds only what the members accepted. But founders could omit later members and
 /// sign a log of their own; trusting members' keys, or requiring witnesses, prevents that.
 package struct ProofVerifier: Sendable {

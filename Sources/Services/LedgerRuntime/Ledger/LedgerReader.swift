@@ -169,15 +169,22 @@ package struct LedgerReader: Sendable {
         }
     }
 
-    /// Every accepted transaction of the members and people contracts, oldest first: few, and each
-    /// proof carries them.
-    package func membership() throws -> [Found] {
-        var places = [(Digest, TransactionPlace)]()
+    /// A transaction's id, and where it is in the chain.
+    package typealias Placed = (id: Digest, place: TransactionPlace)
+
+    /// Where the accepted membership transactions are, oldest first.
+    package func membershipPlaces() throws -> [Placed] {
+        var places = [Placed]()
         try state.store.forEach(.membership, from: []) { key, value in
             guard let id = Digest(key) else { return .continue }
             places.append((id, try LedgerEntry.transactionPlace(value)))
             return .continue
         }
+        return places.sorted { $0.place.leaf < $1.place.leaf }
+    }
+
+    /// The membership transactions at some of those places, in the same order.
+    package func membership(at places: [Placed]) throws -> [Found] {
         // Decode each block once: every result holds its whole submission, and separate copies
         // could exhaust memory.
         var all = [Found]()
@@ -185,7 +192,7 @@ package struct LedgerReader: Sendable {
         var block: Block?
         var submissions = [Submission]()
         var last: Together?
-        for (id, place) in places.sorted(by: { $0.1.leaf < $1.1.leaf }) {
+        for (id, place) in places {
             if height != place.height {
                 height = place.height
                 submissions = []

@@ -46,8 +46,7 @@ extension PassService {
         case .proofFile(let record):
             let proof = try await node.proofs.proof(
                 of: record, version: export(record).version, opening: true)
-            let short = try node.trimmed(proof: proof)
-            if mayLeave(short) { answer.proofFile = Data(short) }
+            if mayLeave(proof) { answer.proofFile = Data(proof) }
         }
         try await grant.reader.trail.settle(grant.reader.request)
         return answer

@@ -103,9 +103,7 @@ extension VisitorService: BridgeCallHandler {
             let erasure = try access.state.erasure(of: recall.record)
         else { throw NodeError(.unavailable, "the copy abroad is not erased yet") }
         let node = try owner.withLock { $0 }.require()
-        var certificate = try await CertificateFile.read(node.certificates.certificate(erasure))
-        certificate.proof = try node.trimmed(proof: [UInt8](certificate.proof)).field
-        return Data(CertificateFile.bytes(certificate))
+        return Data(try await node.certificates.certificate(erasure))
     }
 }
 

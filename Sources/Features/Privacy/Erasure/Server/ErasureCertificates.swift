@@ -18,7 +18,11 @@ package struct ErasureCertificates: Sendable {
     /// - Throws: `NodeError`: `notFound`; `conflict` where it was not approved; `unavailable` where
     ///   it is not done yet.
     package func certificate(_ id: Digest) async throws -> [UInt8] {
-        if let kept = try eraser.receipts.readCertificate(id) { return kept }
+        if let kept = try eraser.receipts.readCertificate(id) {
+            var certificate = try CertificateFile.read(kept)
+            certificate.proof = try proofs.trimmed(stateProof: [UInt8](certificate.proof)).field
+            return CertificateFile.bytes(certificate)
+        }
         try await waitUntilDone(id)
         let receipts = try await receipts(id)
         var certificate = WireErasureCertificate()

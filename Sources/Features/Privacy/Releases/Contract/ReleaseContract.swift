@@ -5,7 +5,7 @@ package import LedgerCore
 /// Files that several people at a member must agree to hand out: asked for, answered, given once
 /// (docs/design/access-control.md).
 ///
-/// These do not go through `Approvals`: proofs carry and replay all of that, and need none of this.
+/// These do not go through `Approvals`: snapshots carry all of that, and need none of this.
 package enum ReleaseContract: LedgerContract {
     package static let name = Contracts.Name.release
     package static let admitsNodes = true
