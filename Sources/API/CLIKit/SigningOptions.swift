@@ -1,4 +1,5 @@
 package import ArgumentParser
+package import Contracts
 package import LedgerCore
 
 /// The options of a command that signs a transaction and submits it to a node.
@@ -22,9 +23,14 @@ package enum LedgerArgument {
         return id
     }
 
-    /// Refuses a reason code that the ledger would refuse, if one is given.
-    package static func checkReason(_ reason: String?) throws {
-        guard let reason, !Name.isValid(reason) else { return }
-        throw ValidationError("the reason must be lower-case letters, digits and hyphens")
+    /// The help of an option that takes a reason.
+    package static func reasonHelp(_ list: ReasonCodes) -> ArgumentHelp {
+        ArgumentHelp("The reason, which every member can read: \(list.text).")
+    }
+
+    /// Refuses a reason that the node would refuse, if one is given.
+    package static func checkReason(_ reason: String?, among list: ReasonCodes) throws {
+        guard let reason, !list.codes.contains(reason) else { return }
+        throw ValidationError("the reason must be one of: \(list.text)")
     }
 }

@@ -49,6 +49,8 @@ package protocol LedgerContract: Sendable {
     static func hint(for reason: RefusalReason) -> String?
     /// Describes a command that members vote on, in one line.
     static func summary(of command: [UInt8]) -> String?
+    /// The reasons that a person states in a command. A node submits only listed ones.
+    static func reasons(in command: [UInt8]) -> [StatedReason]
 }
 
 extension LedgerContract {
@@ -58,6 +60,7 @@ extension LedgerContract {
     package static func requiredRole(for command: [UInt8]) -> String? { nil }
     package static func hint(for reason: RefusalReason) -> String? { nil }
     package static func summary(of command: [UInt8]) -> String? { nil }
+    package static func reasons(in command: [UInt8]) -> [StatedReason] { [] }
 }
 
 /// The contracts that a program can run. Nodes and verifiers must use the same registry.

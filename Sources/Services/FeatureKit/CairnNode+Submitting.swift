@@ -1,4 +1,5 @@
 package import AccessPolicy
+import Contracts
 package import Identity
 package import LedgerCore
 import LedgerRuntime
@@ -25,7 +26,9 @@ extension CairnNode {
             return await submit(items, to: name, caller, reader)
         }
         let submitter = IntentSubmitter(records, caller: caller, reader: reader) {
-            [records, services] intent, stamps in
+            [records, services, contracts = engine.state.registry] intent, stamps in
+            // First, since a site that is offline would carry the command out and submit it later.
+            for reason in contracts.reasons(in: intent) { try reason.requireListed() }
             try records.requireOnline()
             for validator in services.all((any IntentValidator).self) {
                 try await validator.validate(intent, stamps, reader)

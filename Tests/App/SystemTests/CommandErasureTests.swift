@@ -19,7 +19,7 @@ struct CommandErasureTests {
         #expect(held.exit == 3 && held.stderr.contains("legal-hold"), "\(held)")
         let placed = try JSONSerialization.jsonObject(with: Data(hold.stdout.utf8))
         let id = try #require((placed as? [String: Any])?["hold"] as? String)
-        let lifted = try await bench.server.run(["erasure", "lift", id, "--reason", "over"])
+        let lifted = try await bench.server.run(["erasure", "lift", id, "--reason", "case-closed"])
         #expect(lifted.exit == 0, "\(lifted)")
 
         let erased = try await bench.server.run(erase)

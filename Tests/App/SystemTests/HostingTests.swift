@@ -53,7 +53,7 @@ import Testing
         let proposal = try Network.proposal(await host(["network", "admit", "\(id)", "--yes"]))
         try await host(["guest", "remove", "west"], refused: "are voting")
         try await Network.eventually("the guest votes") {
-            let result = try await guest(["network", "refuse", proposal, "--reason", "unknown"])
+            let result = try await guest(["network", "refuse", proposal, "--reason", "other"])
             return (result.exit == 0, "\(result)")
         }
         try await host(["guest", "remove", "west"])

@@ -120,7 +120,7 @@ final class Network {
     /// Lets members break the glass, by the votes of the hospital and the clinic.
     func nameCareProviders(_ names: String...) async throws {
         let refused = try await second().run([
-            "emergency", "1", "--name", "Ada", "--reason", "coma", "--at", "Hospital",
+            "emergency", "1", "--name", "Ada", "--reason", "other", "--at", "Hospital",
         ])
         guard refused.stderr.contains("care provider") else {
             throw Problem(description: "\(refused)")

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIKit
 import ClientKit
+import Contracts
 import FHIR
 import Identity
 import LedgerCore
@@ -86,14 +87,12 @@ struct NetworkRefuseCommand: AsyncParsableCommand {
         "network refuse", "Refuse a proposal, or withdraw your own.",
         examples: "9ac1… --reason not-tested")
 
-    @Option(help: "A reason code, stored on the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: LedgerArgument.reasonHelp(.proposalRefusal))
     var reason: String
     @OptionGroup var answer: ProposalAnswer
 
     func validate() throws {
-        guard Name.isValid(reason) else {
-            throw ValidationError("--reason must consist of lower-case letters, digits and hyphens")
-        }
+        try LedgerArgument.checkReason(reason, among: .proposalRefusal)
     }
 
     func run() async throws {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIKit
 import ClientKit
+import Contracts
 import LedgerCore
 
 struct PersonLeaveCommand: AsyncParsableCommand {
@@ -13,15 +14,13 @@ struct PersonLeaveCommand: AsyncParsableCommand {
             """, examples: "5d0c…")
 
     @Argument(help: "The person's id.") var person: String
-    @Option(help: "A reason code, stored on the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: LedgerArgument.reasonHelp(.leaving))
     var reason = "left"
     @OptionGroup var change: PeopleChange
 
     func validate() throws {
         _ = try PeopleChange.person(person)
-        guard Name.isValid(reason) else {
-            throw ValidationError("--reason must consist of lower-case letters, digits and hyphens")
-        }
+        try LedgerArgument.checkReason(reason, among: .leaving)
     }
 
     func run() async throws {

@@ -25,6 +25,9 @@ extension CairnNode {
                 do {
                     let transaction = try Self.transaction(item, among: contracts)
                     guard item.channel == name else { throw LedgerProblem.error("wrong-channel") }
+                    for reason in engine.state.registry.reasons(in: transaction.intent) {
+                        try reason.requireListed()
+                    }
                     try reader?.requireRoom(forQuestionOf: caller)
                     try reader?.requireRoom(for: transaction.intent, item.stamps, by: caller)
                     for validator in validators {

@@ -40,6 +40,8 @@ struct OfflineRevocationTests {
             await expectRefusal(
                 "needs the network", .leave(person: site.hospital.administrator.id, reason: "left"),
                 by: chief)
+            await expectRefusal(
+                "listed codes", .leave(person: nurse.id, reason: "drinks"), by: chief)
             let key = try nurse.wallet.defaultKey.signingKey.publicKey().id
             await expectRefusal(
                 "policy-not-met", .revokeKey(person: nurse.id, key: key), by: doctor)

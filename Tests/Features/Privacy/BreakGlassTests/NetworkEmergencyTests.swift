@@ -58,6 +58,10 @@ import Testing
             let alone = try await doctor.byOwnKey.post(
                 "/api/v1/emergencies", form: ["identifier": "AB4711", "reason": "unconscious"])
             #expect(alone.status == 400 && alone.shows("date of birth"))
+            let typed = try await doctor.byOwnKey.post(
+                "/api/v1/emergencies",
+                form: ["identifier": "AB4711", "name": "Ada", "reason": "ada-overdose"])
+            #expect(typed.status == 400 && typed.shows("life-threatening"))
 
             let opened = try await open(["identifier": "ab4711", "name": "ada"], as: doctor)
             #expect(texts("patients", opened) == ["Patient/own", "Patient/\(far)"])

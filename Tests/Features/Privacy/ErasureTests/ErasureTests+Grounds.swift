@@ -38,7 +38,7 @@ extension ErasureTests {
                 }
             }
             #expect(await stage.problem("Observation", observations[0]) == nil)
-            #expect(try await stage.give(.lift(hold.id, reason: "over")).refusal == nil)
+            #expect(try await stage.give(.lift(hold.id, reason: "settled")).refusal == nil)
             _ = try await stage.erase(target)
             #expect(await stage.problem("Observation", observations[0])?.code == .gone)
         }

@@ -156,10 +156,10 @@ struct ApprovalTests {
         #expect(try await clinic.propose(second, both) == nil)
         #expect(try await clinic.submit(second) == "duplicate")
         try await nodes.agree()
-        #expect(try await hospital.refuse(second, "no-such-unit") == nil)
+        #expect(try await hospital.refuse(second, "not-needed") == nil)
         let refused = try await Self.proposal(second, nodes)
         #expect(refused?.standing == .refused)
-        #expect(refused?.reason == "no-such-unit")
+        #expect(refused?.reason == "not-needed")
 
         // Too late, then gone.
         let third = clinic.intent("people", Self.grant(.nurse, to: clinic))

@@ -34,7 +34,7 @@ import Testing
             let refused = try await other.byOwnKey.post(
                 "/api/v1/emergencies",
                 form: [
-                    "identifier": "4711", "name": "Reed", "reason": "coma",
+                    "identifier": "4711", "name": "Reed", "reason": "other",
                     "custodian": "\(net[0].id)",
                 ])
             #expect(refused.status == 403 && refused.shows("care provider"))

@@ -222,7 +222,7 @@ private struct PeerStage {
         let hold = try await officer.stamp(
             "erasure",
             ErasureContractCommand.hold(
-                records: [condition.record], patients: true, reason: "court"
+                records: [condition.record], patients: true, reason: "lawsuit"
             ).bytes)
         try await cy.person.save(cy.page, ["leave": "1"])
         #expect(try await ann.peers() == [bob.pseudonym])
@@ -230,7 +230,7 @@ private struct PeerStage {
             try network[0].node.records.state.erasure(of: $0.row.record) == nil
         }
         #expect(held.count == 2)
-        try await officer.stamp("erasure", ErasureContractCommand.lift(hold, reason: "over").bytes)
+        try await officer.stamp("erasure", ErasureContractCommand.lift(hold, reason: "other").bytes)
         try await network.eventually("what Cy sent is destroyed") { try records(of: cy).isEmpty }
         try await cy.join("illness 44054006")
         #expect(cy.pseudonym != former.pseudonym)

@@ -38,7 +38,7 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
             """)
     var identifier: String
 
-    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: LedgerArgument.reasonHelp(.breakGlass))
     var reason: String
     @Option(help: "The patient's date of birth, such as 1980-05-17.") var born: String?
     @Option(help: "The patient's name, or some of its words.") var name: String?
@@ -49,6 +49,8 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
     var member: String?
 
     @OptionGroup var signing: SigningOptions
+
+    func validate() throws { try LedgerArgument.checkReason(reason, among: .breakGlass) }
 
     func run() async throws {
         let parts = identifier.split(

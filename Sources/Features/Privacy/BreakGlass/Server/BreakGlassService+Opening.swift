@@ -33,7 +33,7 @@ extension BreakGlassService {
     /// Opens a patient's records to the caller for a day.
     ///
     /// - Parameters:
-    ///   - reason: a code, `[a-z0-9-]`, that is recorded on the ledger.
+    ///   - reason: one of `ReasonCodes.breakGlass`, which is recorded on the ledger.
     ///   - custodian: the only member to ask, which may be this one; `nil` for all care providers.
     /// - Throws: `NodeError`: `badRequest`, or `storageFull` if no journal can store the event.
     package func breakGlass(
@@ -105,11 +105,7 @@ extension BreakGlassService {
     ///
     /// - Throws: `NodeError.badRequest`.
     package static func require(_ wanted: WireWantedPatient, reason: String) throws {
-        guard LedgerCore.Name.isValid(reason) else {
-            throw NodeError(
-                .badRequest, "the reason is not a valid code",
-                hint: "lower-case letters, digits and hyphens, such as unconscious")
-        }
+        try StatedReason(reason, among: .breakGlass).requireListed()
         try wanted.requireValid()
         guard wanted.isConfirmed || wanted.patientID != nil else {
             throw NodeError(

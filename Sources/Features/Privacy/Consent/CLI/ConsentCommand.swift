@@ -86,7 +86,7 @@ struct ConsentEndCommand: AsyncParsableCommand {
             """, examples: "07be…")
 
     @Argument(help: "The consent's id, from `cairn consent list`.") var id: String
-    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: LedgerArgument.reasonHelp(.basisEnd))
     var reason = "withdrawn"
     @Option(help: "The witness's wallet, when staff act for the patient.") var witness: String?
     @OptionGroup var signing: SigningOptions
@@ -97,7 +97,7 @@ struct ConsentEndCommand: AsyncParsableCommand {
                 "this id is too short; end a travel pass with `cairn abroad withdraw`")
         }
         _ = try LedgerArgument.id(id)
-        try LedgerArgument.checkReason(reason)
+        try LedgerArgument.checkReason(reason, among: .basisEnd)
     }
 
     func run() async throws {

@@ -44,13 +44,13 @@ struct DutyEndCommand: AsyncParsableCommand {
         "duty end", "End a legal duty that is fulfilled or no longer applies.", examples: "07be…")
 
     @Argument(help: "The duty's id, from `cairn duty list`.") var id: String
-    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: LedgerArgument.reasonHelp(.basisEnd))
     var reason = "met"
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {
         _ = try LedgerArgument.id(id)
-        try LedgerArgument.checkReason(reason)
+        try LedgerArgument.checkReason(reason, among: .basisEnd)
     }
 
     func run() async throws {

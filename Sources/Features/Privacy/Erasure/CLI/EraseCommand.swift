@@ -31,7 +31,11 @@ struct EraseCommand: AsyncParsableCommand {
     @OptionGroup var choice: RecordChoice
     @Option(help: "The ground for erasure, from the list above.") var ground: String
     @Option(help: "The file to write the certificate to.") var out: String?
-    @Option(help: "The decision's reason code for the ledger. (default: the ground)")
+    @Option(
+        help: """
+            The decision's reason, which every member can read: \
+            \(ReasonCodes.erasureDecision.text). (default: the ground)
+            """)
     var reason: String?
     @Flag(help: "Only request the erasure; a privacy officer decides.") var ask = false
     @OptionGroup var erasing: SigningOptions
@@ -47,7 +51,7 @@ struct EraseCommand: AsyncParsableCommand {
         guard !ask || reason == nil else {
             throw ValidationError("--reason applies to a decision and cannot be used with --ask")
         }
-        try LedgerArgument.checkReason(reason)
+        try LedgerArgument.checkReason(reason, among: .erasureDecision)
     }
 
     func run() async throws {

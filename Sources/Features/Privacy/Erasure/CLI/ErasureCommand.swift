@@ -31,15 +31,17 @@ struct ErasureApproveCommand: AsyncParsableCommand {
         examples: "9ac1… --reason checked --out 41.cert")
 
     @OptionGroup var which: ErasureChoice
-    @OptionGroup var why: ErasureReason
+    @Option(help: LedgerArgument.reasonHelp(.erasureDecision)) var reason: String
     @Option(help: "The file to write the certificate to.") var out: String
     @OptionGroup var erasing: SigningOptions
+
+    func validate() throws { try LedgerArgument.checkReason(reason, among: .erasureDecision) }
 
     func run() async throws {
         let id = try which.digest()
         try await erasing.server.withClient { client, wallet in
             _ = try await erasing.submit(
-                .decide(id, approved: true, reason: why.reason), client, wallet)
+                .decide(id, approved: true, reason: reason), client, wallet)
             try await ErasureCertificateCommand.save(id, to: out, client, erasing)
         }
     }
@@ -51,12 +53,14 @@ struct ErasureRefuseCommand: AsyncParsableCommand {
         examples: "9ac1… --reason must-be-kept")
 
     @OptionGroup var which: ErasureChoice
-    @OptionGroup var why: ErasureReason
+    @Option(help: LedgerArgument.reasonHelp(.erasureDecision)) var reason: String
     @OptionGroup var erasing: SigningOptions
+
+    func validate() throws { try LedgerArgument.checkReason(reason, among: .erasureDecision) }
 
     func run() async throws {
         try await erasing.submit(
-            .decide(which.digest(), approved: false, reason: why.reason), done: "refused")
+            .decide(which.digest(), approved: false, reason: reason), done: "refused")
     }
 }
 
@@ -66,11 +70,13 @@ struct ErasureAppealCommand: AsyncParsableCommand {
         examples: "9ac1… --reason not-needed-any-more")
 
     @OptionGroup var which: ErasureChoice
-    @OptionGroup var why: ErasureReason
+    @Option(help: LedgerArgument.reasonHelp(.erasureAppeal)) var reason: String
     @OptionGroup var erasing: SigningOptions
 
+    func validate() throws { try LedgerArgument.checkReason(reason, among: .erasureAppeal) }
+
     func run() async throws {
-        try await erasing.submit(.appeal(which.digest(), reason: why.reason), done: "appealed")
+        try await erasing.submit(.appeal(which.digest(), reason: reason), done: "appealed")
     }
 }
 

@@ -72,11 +72,3 @@ struct ErasureChoice: ParsableArguments {
 
     func digest() throws -> Digest { try LedgerArgument.id(id) }
 }
-
-/// Why something is done, as a code.
-struct ErasureReason: ParsableArguments {
-    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
-    var reason: String
-
-    func validate() throws { try LedgerArgument.checkReason(reason) }
-}

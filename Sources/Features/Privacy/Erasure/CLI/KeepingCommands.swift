@@ -9,8 +9,10 @@ struct ErasureHoldCommand: AsyncParsableCommand {
         "--subject 41 --reason lawsuit")
 
     @OptionGroup var choice: RecordChoice
-    @OptionGroup var why: ErasureReason
+    @Option(help: LedgerArgument.reasonHelp(.hold)) var reason: String
     @OptionGroup var erasing: SigningOptions
+
+    func validate() throws { try LedgerArgument.checkReason(reason, among: .hold) }
 
     func run() async throws {
         try await erasing.server.withClient { client, wallet in
@@ -19,7 +21,7 @@ struct ErasureHoldCommand: AsyncParsableCommand {
             // The last one is the patient, and with that one all others are held.
             let records = Array(scope.ids.suffix(ErasureContractCommand.recordsMax))
             let id = try await erasing.submit(
-                .hold(records: records, patients: choice.subject != nil, reason: why.reason),
+                .hold(records: records, patients: choice.subject != nil, reason: reason),
                 client, wallet)
             erasing.output.tell("hold \(id)", [("hold", "\(id)")])
         }
@@ -31,11 +33,13 @@ struct ErasureLiftCommand: AsyncParsableCommand {
         "erasure lift", "Lift a legal hold.", examples: "07be… --reason case-closed")
 
     @OptionGroup var which: ErasureChoice
-    @OptionGroup var why: ErasureReason
+    @Option(help: LedgerArgument.reasonHelp(.holdLift)) var reason: String
     @OptionGroup var erasing: SigningOptions
 
+    func validate() throws { try LedgerArgument.checkReason(reason, among: .holdLift) }
+
     func run() async throws {
-        try await erasing.submit(.lift(which.digest(), reason: why.reason), done: "lifted")
+        try await erasing.submit(.lift(which.digest(), reason: reason), done: "lifted")
     }
 }
 

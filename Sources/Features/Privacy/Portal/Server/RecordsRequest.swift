@@ -11,7 +11,7 @@ struct RecordsRequest: Codable, Sendable {
 
     /// Why a request was declined.
     struct Refusal: Codable, Sendable {
-        /// A `RefusalGround`, or an approver's own code.
+        /// A `RefusalGround`, or another code from the ledger.
         let ground: String
         var note: String?
 

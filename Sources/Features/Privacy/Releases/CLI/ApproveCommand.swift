@@ -1,4 +1,5 @@
 import CairnKit
+import ReleasesContract
 
 struct ApproveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -12,18 +13,15 @@ struct ApproveCommand: AsyncParsableCommand {
     @Argument(help: "The release's id.") var id: String
 
     @Option(
-        help: """
-            Refuse, with a reason for the ledger: \
-            \(RefusalGround.allCases.map(\.rawValue).joined(separator: ", ")), or your own code of \
-            lower-case letters, digits and hyphens.
-            """)
+        help:
+            "Refuse, with a reason that every member can read: \(ReasonCodes.releaseRefusal.text).")
     var refuse: String?
 
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {
         _ = try LedgerArgument.id(id)
-        try LedgerArgument.checkReason(refuse)
+        try LedgerArgument.checkReason(refuse, among: .releaseRefusal)
     }
 
     func run() async throws {

@@ -294,3 +294,21 @@ extension SignaturePolicy {
         }
     }
 }
+
+extension ReasonCodes {
+    /// Why a release is refused, or its request withdrawn.
+    package static let releaseRefusal = ReasonCodes([
+        "not-needed", "not-for-them", "privacy", "harm", "security", "infeasible", "withdrawn",
+        "other",
+    ])
+}
+
+extension ReleaseContract {
+    package static func reasons(in command: [UInt8]) -> [StatedReason] {
+        guard case .answer(let answer) = WireReleaseCommand(command: command)?.command else {
+            return []
+        }
+        let list = answer.approved ? ReasonCodes(["agreed", "other"]) : .releaseRefusal
+        return [StatedReason(answer.reason, among: list)]
+    }
+}

@@ -121,13 +121,13 @@ struct ShareEndCommand: AsyncParsableCommand {
             """, examples: "07be… --reason moved-away")
 
     @Argument(help: "The share's id, from `cairn share list`.") var id: String
-    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: LedgerArgument.reasonHelp(.shareEnd))
     var reason = "withdrawn"
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {
         _ = try LedgerArgument.id(id)
-        try LedgerArgument.checkReason(reason)
+        try LedgerArgument.checkReason(reason, among: .shareEnd)
     }
 
     func run() async throws {

@@ -11,7 +11,7 @@ private struct ReportRow {
     let outcome: String
     let refusedMs: UInt64?
     let refusedBy: String?
-    /// A `RefusalGround`, or the code that an approver typed.
+    /// A `RefusalGround`, or another code from the ledger.
     let ground: String?
     let reason: String
 
