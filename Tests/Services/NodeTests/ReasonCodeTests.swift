@@ -10,6 +10,7 @@ import NodeSupport
 import RecordStore
 import ReleasesContract
 import Testing
+import Vault
 import struct LedgerCore.Digest
 
 @Suite("Reasons on the ledger", .features, .timeLimit(.minutes(5)))
