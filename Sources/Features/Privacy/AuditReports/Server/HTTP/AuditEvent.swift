@@ -64,13 +64,14 @@ struct AuditEvent {
 
     /// What FHIR has no place for.
     private var details: [JSONObject] {
-        [
+        let all: [(String, String)] = [
             ("kind", receipt.kind), ("rule", receipt.rule), ("basis", Hex.encode(receipt.basis)),
             ("reason", OpeningReason(receipt)?.rawValue ?? ""),
             ("records", "\(receipt.records.count)"), ("member", member ?? ""),
             ("tier", isRequest ? "\(receipt.tier)" : ""),
             ("queries", queries.map { "\($0.count)" } ?? ""),
-        ].filter { !$0.1.isEmpty }.map { JSONObject(["type": $0, "valueString": $1]) }
+        ]
+        return all.filter { !$0.1.isEmpty }.map { JSONObject(["type": $0, "valueString": $1]) }
     }
 
     private var reader: JSONObject {
