@@ -109,6 +109,37 @@ package struct MissingMemberFinder: Sendable {
         try await members(of: reader.combined(patient), asks: true)
     }
 
+    /// The member to which the caller sends an access request, also if no chart may name it; `nil`
+    /// if it is not known to have the patient.
+    package func member(_ member: Identifier, requesting patient: Identifier) async throws
+        -> MissingMember?
+    {
+        guard mayKnowMembers(of: try reader.combined(patient)) else { return nil }
+        var gaps: [Identifier: Gap] = [:]
+        for source in access.services.all((any PatientLinkSource).self) {
+            let inquiry = try await source.locate(patient, at: member, for: reader)
+            for silent in inquiry.unreached { gaps[silent] = (.unreachable, nil) }
+            for holder in inquiry.holders { gaps[holder.member] = (.notShared, holder.record) }
+        }
+        return try named(gaps).first
+    }
+
+    /// The other members that may hold patients' records.
+    package func careMembers() throws -> [Identifier] {
+        try access.services.all((any PatientLinkSource).self).flatMap { try $0.careMembers() }
+    }
+
+    /// Whether a member that is neither named nor shares the patient may treat her in confidence.
+    /// The answer is the same whether or not one does.
+    package func mayLackMembers(of patient: Identifier, beside named: [MissingMember]) throws
+        -> Bool
+    {
+        let person = try reader.combined(patient)
+        guard mayKnowMembers(of: person) else { return false }
+        let known = named.map(\.member) + person.patients.compactMap(access.custodian)
+        return try !careMembers().allSatisfy(known.contains)
+    }
+
     /// The missing members for the people of one search.
     package func members(of people: [CombinedPatient]) async throws -> [MissingMember] {
         var missing: [MissingMember] = []
@@ -165,9 +196,7 @@ package struct MissingMemberFinder: Sendable {
     {
         var gaps: [Identifier: Gap] = [:]
         if isTreating, !person.patients.isEmpty {
-            for source in access.services.all((any PatientLinkSource).self) {
-                for member in try source.careMembers() { gaps[member] = (.notAsked, nil) }
-            }
+            for member in try careMembers() { gaps[member] = (.notAsked, nil) }
         }
         for inquiry in inquiries {
             for member in inquiry.asked { gaps[member] = nil }

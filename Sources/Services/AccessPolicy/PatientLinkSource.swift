@@ -29,6 +29,11 @@ package protocol PatientLinkSource: Sendable {
     /// Asks the members of which the reader sees no copy whether they hold this patient.
     func locate(_ record: Identifier, for reader: RecordReader) async throws -> MemberInquiry
 
+    /// Asks the one member to which the reader sends an access request. It then also reveals a
+    /// patient whom it treats in confidence.
+    func locate(_ record: Identifier, at member: Identifier, for reader: RecordReader)
+        async throws -> MemberInquiry
+
     /// The other members that may hold patients' records, and have not left.
     func careMembers() throws -> [Identifier]
 }

@@ -230,9 +230,11 @@ struct LinkTests {
         let maren = try await Speaking(.patient, at: hospital)
         let record = try await hospital.register("h", identifier: maren.personIdentifier)
         let patient = try await hospital.reader.patients.show(patient: "h").patient
-        func answer() async throws -> String? {
+        func answer(isRequest: Bool = false) async throws -> String? {
             try await MatchResponder(links: hospital.reader.access.links)
-                .match(patient.registration.demographics.forOtherMembers, for: clinic.caller)?
+                .match(
+                    patient.registration.demographics.forOtherMembers, for: clinic.caller,
+                    isRequest: isRequest)?
                 .record
         }
         let revealed = model == .optIn ? nil : "\(record)"
@@ -251,16 +253,18 @@ struct LinkTests {
 
         let label = #"{"system":"http://terminology.hl7.org/CodeSystem/v3-ActCode","code":"PSY"}"#
         try await hospital.put("Condition", "hidden", #","meta":{"security":[\#(label)]}"# + about)
-        #expect(try await answer() == nil)
+        #expect(try await answer(isRequest: true) == nil)
         try await hospital.put("Condition", "plain", about)
-        #expect(try await answer() == revealed)
+        // This member has stated no kind, so it may be a specialist.
+        #expect(try await answer() == nil)
+        #expect(try await answer(isRequest: true) == revealed)
 
         var objection = ConsentDraft()
         objection.forbids = true
         objection.grantee = clinic.member
         try await maren.say(objection, of: "h")
         try await hospital.register("unmerged")
-        #expect(try await answer() == nil)
+        #expect(try await answer(isRequest: true) == nil)
         try await nodes.stop()
     }
 }

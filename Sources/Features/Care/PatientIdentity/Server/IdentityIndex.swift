@@ -47,6 +47,7 @@ struct IdentityIndex: Sendable {
     private static let copied = "c|"
     private static let guarded = "g|"
     private static let guarding = "w|"
+    private static let bucketed = "q|"
 
     static func entries(of resource: JSONView, _ row: VersionRow, isCopy: Bool) -> [SearchEntry] {
         if row.type == "Patient" {
@@ -56,6 +57,7 @@ struct IdentityIndex: Sendable {
                 isCopy
                 ? [copied] + patient.demographics.numbers.map { copied + Demographics.key(of: $0) }
                 : patient.people.map { owning + $0 }
+                    + ["\(bucketed)\(patient.demographics.matchBucket)"]
             return entries(patient, keys: patient.demographics.blockingKeys + links + more)
         }
         if !isCopy, Guardianship(resource) != nil,
@@ -127,6 +129,14 @@ struct IdentityIndex: Sendable {
 
     func patients(with number: Demographics.Number) throws -> [Identifier] {
         try holders(of: Demographics.key(of: number))
+    }
+
+    /// The match keys of this member's Patients in a bucket.
+    func matchKeys(inBucket bucket: Int) throws -> Set<String> {
+        try holders(of: "\(Self.bucketed)\(bucket)").reduce(into: []) { keys, record in
+            let registration: Registration? = try stored(record)
+            keys.formUnion(registration?.demographics.matchKeys ?? [])
+        }
     }
 
     func patients(replacedBy fhirID: String) throws -> [Identifier] {

@@ -1,11 +1,16 @@
 import CairnKit
+import FoundationEssentials
 
 /// Whether another member may learn that a person is a patient here.
 struct Disclosure: Sendable {
     private let access: AccessControl
     private let subjects: [Identifier]
     private let sensitive: [FoundRecord]
+    /// The clinical records without a label.
+    private let unlabelled: [FoundRecord]
     private let isSensitiveOnly: Bool
+    /// Whether this member's name has a sensitive keyword, and so tells of all its patients.
+    let isMemberSensitive: Bool
 
     /// - Parameter patients: all of that person's. Copies do not count.
     init(of patients: [IndexedPatient], _ access: AccessControl) throws {
@@ -15,13 +20,25 @@ struct Disclosure: Sendable {
             .filter { $0.data.share == nil }
         sensitive = records.filter { !$0.data.sensitivity.isEmpty }
         // Visits and appointments carry no label, and say nothing of what the care was for.
-        let hasOrdinaryCare = records.contains {
+        unlabelled = records.filter {
             !$0.row.deleted && $0.data.sensitivity.isEmpty
                 && SensitivityLabel.isClinical($0.row.type)
         }
         isSensitiveOnly =
             sensitive.contains { $0.row.type == "Patient" }
-            || !sensitive.isEmpty && !hasOrdinaryCare
+            || !sensitive.isEmpty && unlabelled.isEmpty
+        let name = try access.memberName(access.member)
+        isMemberSensitive = !access.records.sensitivity.classes(ofText: name).isEmpty
+    }
+
+    /// Whether being a patient here may itself tell of a sensitive condition, so that no chart may
+    /// name this member. An addiction clinic also measures blood pressure, so ordinary care beside
+    /// a labelled record clears only a hospital, which treats everything.
+    func isConfidential() throws -> Bool {
+        let isHospital = try access.state.overlay.kind(of: access.member) == .hospital
+        if isMemberSensitive || !sensitive.isEmpty && !isHospital { return true }
+        return try !unlabelled.isEmpty
+            && unlabelled.allSatisfy { try access.isUnclassified($0.data) }
     }
 
     /// Any objection that speaks to the member's staff, or to the person who asks, forbids it,
@@ -50,28 +67,71 @@ struct Disclosure: Sendable {
 
 /// Tells another member whether a patient is registered here: a record id and a grade, no more.
 struct MatchResponder: MemberCallHandler {
+    /// The one call of release 0.8.0, which members send until they are upgraded.
+    private struct PlainQuestion: Decodable {
+        static let name = "patient-match"
+
+        let person: String
+        let demographics: Demographics
+    }
+
     let links: PatientLinks
+    /// The offers' secrets derive from it, so that nothing is kept between the two calls.
+    private let seed = SymmetricKey(size: .bits256)
 
     private var access: AccessControl { links.access }
 
+    init(links: PatientLinks) { self.links = links }
+
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
-        guard call.name == MatchQuestion.name else { return nil }
-        let start = ContinuousClock.now
-        let question: MatchQuestion = try call.question()
-        guard question.demographics.isWithinLimits else {
-            throw NodeError(.badRequest, "the demographics to match are too long")
-        }
+        guard [OfferQuestion.name, MatchQuestion.name, PlainQuestion.name].contains(call.name)
+        else { return nil }
         guard links.index.isComplete else {
             throw NodeError(.unavailable, "this member is reindexing", hint: "try again later")
         }
-        let match = try await match(question.demographics, for: try asker(question, call.member))
+        let start = ContinuousClock.now
+        var answer = MatchAnswer()
+        switch call.name {
+        case OfferQuestion.name: return try offer(for: try call.question(), from: call.member)
+        case MatchQuestion.name:
+            let question: MatchQuestion = try call.question()
+            let asker = try asker(question.person, call.member)
+            let secret = try secret(of: question.session)
+            if let demographics = try PrivateMatch.open(question.envelope, secret: secret) {
+                answer.match = try await match(
+                    demographics, for: asker, isRequest: question.isRequest)
+            }
+        default:
+            let question: PlainQuestion = try call.question()
+            guard question.demographics.isWithinLimits else {
+                throw NodeError(.badRequest, "the demographics to match are too long")
+            }
+            answer.match = try await match(
+                question.demographics, for: try asker(question.person, call.member))
+        }
         // Hidden and unknown take equally long.
         try await Task.sleep(until: ResponseTimeQuantizer.next(after: .now, since: start))
-        return MatchAnswer(match: match)
+        return answer
     }
 
-    private func asker(_ question: MatchQuestion, _ member: Identifier) throws -> Caller {
-        guard let id = Identifier(hex: question.person),
+    private func offer(for question: OfferQuestion, from member: Identifier) throws
+        -> OfferQuestion.Answer
+    {
+        _ = try asker(question.person, member)
+        var random = SystemRandomNumberGenerator()
+        let session = Identifier(using: &random)
+        let keys = try links.index.matchKeys(inBucket: question.bucket)
+        return OfferQuestion.Answer(
+            session: session, points: try PrivateMatch.offer(keys, secret: secret(of: session)))
+    }
+
+    private func secret(of session: Identifier) throws -> PrivateMatch.Secret {
+        let code = HMAC<SHA256>.authenticationCode(for: Array(session.bytes), using: seed)
+        return try PrivateMatch.Secret(rawRepresentation: Data(code))
+    }
+
+    private func asker(_ person: String, _ member: Identifier) throws -> Caller {
+        guard let id = Identifier(hex: person),
             let person = try PeopleDirectory(state: access.state).person(id),
             person.member == member,
             !person.knownRoles.isDisjoint(with: Permissions.treating.union([.patient]))
@@ -83,8 +143,9 @@ struct MatchResponder: MemberCallHandler {
             evidence: .zero)
     }
 
-    func match(_ demographics: Demographics, for asker: Caller) async throws
-        -> MatchAnswer.Match?
+    /// - Parameter isRequest: whether an access request follows, which the patient and staff see.
+    func match(_ demographics: Demographics, for asker: Caller, isRequest: Bool = false)
+        async throws -> MatchAnswer.Match?
     {
         guard try access.environment().model != .optIn else { return nil }
         let own = IndexScope { [access] in try access.records.index.found($0).data.share == nil }
@@ -95,7 +156,9 @@ struct MatchResponder: MemberCallHandler {
         // An objection also protects the duplicates that nobody has merged yet.
         let patients = try likely.flatMap { try links.person(of: $0.patient.record) }
         let caller = try access.caller(asker)
-        guard try Disclosure(of: patients, access).isPermitted(to: asker.member, asker: caller)
+        let disclosure = try Disclosure(of: patients, access)
+        guard try disclosure.isPermitted(to: asker.member, asker: caller),
+            try isRequest || !disclosure.isConfidential()
         else { return nil }
         let inUse =
             try links.person(of: best.patient.record).first { !$0.isCopy && !$0.isReplaced }

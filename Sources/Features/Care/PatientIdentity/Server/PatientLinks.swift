@@ -181,17 +181,29 @@ extension PatientLinks: PatientLinkSource {
 
     func careMembers() throws -> [Identifier] { try locator.careMembers() }
 
+    func locate(_ record: Identifier, at member: Identifier, for reader: RecordReader)
+        async throws -> MemberInquiry
+    {
+        MemberInquiry(try await locator.locate(record, for: reader, on: .request(to: member)))
+    }
+
     func locate(_ record: Identifier, for reader: RecordReader) async throws -> MemberInquiry {
-        let found = try await locator.locate(record, for: reader, isExplicit: false)
+        let found = try await locator.locate(record, for: reader, on: .reading)
         // Until staff decide, a likely match must not look like an absence of records.
         let queued = try access.services[ReviewQueue.self].copies(like: record, for: reader)
             .filter(\.comparison.isPlausible)
             .map { LinkedPatient(member: $0.other.member, record: $0.other.record) }
-        var inquiry = MemberInquiry()
-        inquiry.asked = found.asked
-        inquiry.unreached = found.unreached
-        inquiry.holders = found.holders.map(\.patient)
+        var inquiry = MemberInquiry(found)
         inquiry.unconfirmed = queued
         return inquiry
+    }
+}
+
+extension MemberInquiry {
+    fileprivate init(_ found: Whereabouts) {
+        self.init()
+        asked = found.asked
+        unreached = found.unreached
+        holders = found.holders.map(\.patient)
     }
 }

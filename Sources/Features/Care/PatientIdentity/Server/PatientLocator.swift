@@ -1,12 +1,30 @@
 import CairnKit
+import FoundationEssentials
 
-/// What one member asks another: no address, no contact and no local identifier.
-struct MatchQuestion: Codable, Sendable {
-    static let name = "patient-match"
+/// The first of two calls: asks a member for its masked match keys. See ``PrivateMatch``.
+struct OfferQuestion: Codable, Sendable {
+    static let name = "patient-match-offer"
+
+    struct Answer: Codable, Sendable {
+        /// From which the member derives the offer's secret again.
+        let session: Identifier
+        let points: [Data]
+    }
 
     /// The ledger id of the person who asks.
     let person: String
-    let demographics: Demographics
+    let bucket: Int
+}
+
+/// The second call: no address, no contact and no local identifier, and the rest encrypted.
+struct MatchQuestion: Codable, Sendable {
+    static let name = "patient-match-sealed"
+
+    let person: String
+    /// Whether a clinician has chosen this member, and requests access to its records.
+    let isRequest: Bool
+    let session: Identifier
+    let envelope: PrivateMatch.Envelope
 }
 
 /// The answer. It is the same for a patient who is unknown and for one who is not revealed.
@@ -36,10 +54,22 @@ struct Whereabouts: Sendable {
 
 /// Asks the other members whether they have a patient, for somebody with a basis for access.
 final class PatientLocator: Sendable {
+    /// Why members are asked.
+    enum Occasion: Hashable {
+        /// A page or a search names missing members. Cached answers suffice.
+        case reading
+        /// The reader has called `$match`.
+        case lookUp
+        /// The reader sends an access request to this member.
+        case request(to: Identifier)
+    }
+
     private struct Key: Hashable {
         let patient: VersionRow
         let member: Identifier
         let person: Identifier
+        /// Such an answer may reveal more, so no page uses it.
+        let isRequest: Bool
     }
 
     private let access: AccessControl
@@ -87,13 +117,13 @@ final class PatientLocator: Sendable {
 
     /// Asks the members at which the reader can read no Patient of this person. Without a basis for
     /// access it asks nobody.
-    ///
-    /// - Parameter isExplicit: whether the reader requested the look-up. Otherwise cached answers
-    ///   suffice.
     func locate(
-        _ record: Identifier, for reader: RecordReader, isExplicit: Bool
+        _ record: Identifier, for reader: RecordReader, on occasion: Occasion
     ) async throws -> Whereabouts {
+        let isExplicit = occasion != .reading
+        let isRequest = isExplicit && occasion != .lookUp
         var members = try isExplicit ? otherMembers() : careMembers()
+        if case .request(let chosen) = occasion { members.removeAll { $0 != chosen } }
         guard !members.isEmpty else { return Whereabouts() }
         let around = try reader.access.links.neighbourhood(of: [record])
         let person = around.graph.person(of: record)
@@ -104,14 +134,17 @@ final class PatientLocator: Sendable {
         guard let local = readable.first(where: { !$0.isCopy && !$0.isReplaced }),
             try refusal(of: local, for: reader) == nil
         else { return Whereabouts() }
-        // The question reveals the patient just as an answer does.
+        // The question reveals the patient to a member that knows her.
         let disclosure = try Disclosure(of: person.compactMap { around.patients[$0] }, access)
         var found = Whereabouts()
+        guard isRequest || !disclosure.isMemberSensitive else { return found }
         found.asked = try members.filter {
             try !disclosure.isEvidentlyForbidden(to: $0, for: reader)
         }
         let keys = try members.filter { try disclosure.isPermitted(to: $0) }.map {
-            Key(patient: local.found.row, member: $0, person: reader.caller.person)
+            Key(
+                patient: local.found.row, member: $0, person: reader.caller.person,
+                isRequest: isRequest)
         }
         let now = ContinuousClock.now
         let stale = answers.withLock { answers in
@@ -185,10 +218,9 @@ final class PatientLocator: Sendable {
         answers.withLock { if $0.count > Self.answersMax { $0.removeAll() } }
         await withDiscardingTaskGroup { group in
             for key in keys {
-                let question = MatchQuestion(person: "\(key.person)", demographics: demographics)
                 group.addTask { [self, note, request = reader.request] in
                     let answer: MatchAnswer? = await FailureLog.attempt("sending a patient match") {
-                        try await send(question, to: key.member, note, request, within: limit)
+                        try await send(demographics, as: key, note, request, within: limit)
                     }
                     let lifetime = answer?.match == nil ? Self.silenceLifetime : Self.answerLifetime
                     answers.withLock { $0[key] = (answer, .now + lifetime) }
@@ -199,15 +231,22 @@ final class PatientLocator: Sendable {
 
     /// Sends the request only after its audit event is durable. Returns `nil` if no answer comes.
     private func send(
-        _ question: MatchQuestion, to member: Identifier, _ note: AccessNote,
+        _ demographics: Demographics, as key: Key, _ note: AccessNote,
         _ request: AccessRequest, within limit: Duration
     ) async throws -> MatchAnswer? {
+        let member = key.member
         guard calls.isReachable(member) else { return nil }
         var request = request
         request.workstation = "patient matching, sent to \(try access.memberName(member))"
         try await access.log.keep(request, [note])
         return try? await withTimeout(limit) { [calls] () -> MatchAnswer in
-            try await calls.ask(member, MatchQuestion.name, question)
+            let offer: OfferQuestion.Answer = try await calls.ask(
+                member, OfferQuestion.name,
+                OfferQuestion(person: "\(key.person)", bucket: demographics.matchBucket))
+            let question = MatchQuestion(
+                person: "\(key.person)", isRequest: key.isRequest, session: offer.session,
+                envelope: try PrivateMatch.seal(demographics, to: offer.points))
+            return try await calls.ask(member, MatchQuestion.name, question)
         }
     }
 }

@@ -24,8 +24,12 @@ package struct SafetyHandler: RouteHandler {
 
     private func check(_ patient: StoredVersion) async throws -> RecordCheck {
         var check = try await RecordCheck(of: patient, reader)
-        check.profile.gaps += try await reader.missing.members(asking: patient.row.record).map(
-            \.sentence)
+        let missing = try await reader.missing.members(asking: patient.row.record)
+        check.profile.gaps += missing.map(\.sentence)
+        if try reader.missing.mayLackMembers(of: patient.row.record, beside: missing) {
+            check.profile.gaps.append(
+                "Confidential care at other members, if there is any. Ask the patient.")
+        }
         for name in try reader.missing.membersHoldingBackMedicines(of: patient.row.record) {
             check.profile.gaps.append(
                 "\(name) has kept back a medicine. Ask the patient."

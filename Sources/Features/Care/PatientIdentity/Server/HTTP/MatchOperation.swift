@@ -75,8 +75,7 @@ extension IdentityHandler {
                 hint: "register the patient first, or omit the parameter network")
         }
         if let refusal = try node.locator.refusal(of: best.patient, for: reader) { throw refusal }
-        return try await node.locator.locate(
-            best.patient.record, for: reader, isExplicit: true)
+        return try await node.locator.locate(best.patient.record, for: reader, on: .lookUp)
     }
 
     private typealias Entry = (score: Double, json: JSONObject)

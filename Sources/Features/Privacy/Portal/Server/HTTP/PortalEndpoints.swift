@@ -82,7 +82,7 @@ extension PortalFeature: EndpointProvider {
         Endpoint.form(
             "/patients/{id}/access-request", name: "requestAccess",
             permission: .rolesOrOwnRecord(Permissions.treating),
-            summary: "Requests access to a patient's records at the member in `member`."
+            summary: "Requests access to a patient's records at `member`, or lists the members."
         ) { try await PortalHandler($0).requestAccess() } + [
             .page(
                 PortalHandler.reportPath, name: "refusedAccessRequests",
@@ -127,7 +127,7 @@ extension PortalFeature: PageContributor {
         return { html in
             html.paragraph(
                 "If another member holds this patient's records, register the patient here. "
-                    + "Their page then names that member and lets you request access.",
+                    + "Their page then lets you request access.",
                 style: "quiet")
         }
     }
@@ -135,6 +135,9 @@ extension PortalFeature: PageContributor {
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
         async throws -> PageSection?
     {
+        if case .patientActions(let patient) = slot {
+            return try PortalHandler(RouteContext(handlers, call)).requestAction(for: patient.row)
+        }
         guard case .home = slot else { return nil }
         let handler = try PortalHandler(RouteContext(handlers, call))
         let sections = try await handler.requestSections()

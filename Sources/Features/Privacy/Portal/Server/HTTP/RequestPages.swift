@@ -56,37 +56,41 @@ extension PortalHandler {
                 hint: "connect that member to your account under Sharing")
         }
         let row = try reader.lookup.named(try call.resourceID(0), type: "Patient")
+        guard try parameters.value("member") != nil else { return try await chooseMember(row) }
         let member = try otherMember()
         let missing = try await reader.missing.members(asking: row.record)
         let gap = missing.first { $0.member == member }
-        if let gap, gap.reason == .unreachable, gap.patient == nil {
-            throw NodeError(
-                .unavailable, "\(gap.name) did not answer in time", hint: "try again in a moment")
+        try requireAnswer(gap)
+        // The form is the same whether or not a member that no chart names has the patient.
+        guard try gap != nil || reader.missing.careMembers().contains(member) else {
+            throw Self.notKnown
         }
-        guard let gap, let patient = gap.patient else {
-            throw NodeError(
-                .notFound, "this member is not known to hold records of the patient that you lack",
-                hint: "the patient's page names the members whose records are missing")
-        }
+        let custodian = try records.state.member(member)?.description_p.name ?? "\(member)"
         let name = try await Account.name(ofPatient: row, reader)
         let policy = try node.recordsRequests.policy(of: member)
         let reason = Field(
             "reason", "What do you need, and why?", isRequired: policy != nil,
-            hint: "The patient and those who decide at \(gap.name) read this.")
+            hint: "The patient and those who decide at \(custodian) read this.")
         let form = Form(
             "Request access", action: "/patients/\(row.fhirID)/access-request?member=\(member)",
             fields: [reason], button: "Send request", cancel: "/patients/\(row.fhirID)"
         ) { html in
             html.paragraph(
-                "Ask to see the records of \(name) at \(gap.name). "
+                "Ask to see the records of \(name) at \(custodian). "
                     + "The answer arrives in your inbox.", style: "lead")
             guard let policy else { return }
             html.element(
                 "p",
-                "Unless the patient consents, \(gap.name) requires the approval of "
+                "Unless the patient consents, \(custodian) requires the approval of "
                     + "\(policy.words). You sign the request on the next page.")
         }
         return try await answer(form: form) { values in
+            var holder = gap
+            if holder?.patient == nil {
+                holder = try await reader.missing.member(member, requesting: row.record)
+            }
+            try requireAnswer(holder)
+            guard let patient = holder?.patient else { throw Self.notKnown }
             var random = SystemRandomNumberGenerator()
             let person = reader.caller.person
             let request = RecordsRequest(
@@ -103,6 +107,44 @@ extension PortalHandler {
             }
             return Response.saved(next: known.path)
         }
+    }
+
+    private static var notKnown: NodeError {
+        NodeError(
+            .notFound, "this member is not known to hold records of the patient that you lack",
+            hint: "if the patient is treated there, ask them to consent at that member")
+    }
+
+    private func requireAnswer(_ gap: MissingMember?) throws {
+        guard let gap, gap.reason == .unreachable, gap.patient == nil else { return }
+        throw NodeError(
+            .unavailable, "\(gap.name) did not answer in time", hint: "try again in a moment")
+    }
+
+    /// Lists every member that has patients, since a chart does not name all that know this one.
+    private func chooseMember(_ patient: VersionRow) async throws -> Response {
+        try requireNoQuery()
+        let caring = try reader.missing.careMembers()
+        let items = try node.peers.members().filter { caring.contains($0.id) }.map {
+            WorkItem(
+                $0.name, path: "/patients/\(patient.fhirID)/access-request?member=\($0.id)",
+                detail: "")
+        }
+        return await page(title: "Request access") { html in
+            html.paragraph(
+                "Ask the patient where else they are treated, and choose that member.",
+                style: "lead")
+            html.worklist(items, empty: "No other member has patients.")
+        }
+    }
+
+    /// The entry in a patient's menu.
+    func requestAction(for patient: VersionRow) throws -> PageSection? {
+        guard try caller.roles.contains(where: Permissions.treating.contains),
+            try !reader.missing.careMembers().isEmpty
+        else { return nil }
+        let path = "/patients/\(patient.fhirID)/access-request"
+        return { $0.linkButton(localized("Ask another member"), path) }
     }
 
     /// GET /access-requests/{id}
