@@ -37,6 +37,8 @@ struct Relabelling {
         var sources: [Source] = []
         /// Whether the explicit label has yet to be written into its content.
         var isSaid = false
+        /// Whether it has a class by itself, and not only from a visit or another record.
+        var isSensitiveItself = false
 
         var isChanged: Bool { isSaid || classes != found.data.sensitivity }
     }
@@ -109,7 +111,10 @@ struct Relabelling {
                 let isSaid =
                     !label.isFixed || classes != said.classes
                     || one.data.judgedIn != one.row.version
-                judged.append(Judged(found: one, classes: said.classes, isSaid: isSaid))
+                judged.append(
+                    Judged(
+                        found: one, classes: said.classes, isSaid: isSaid,
+                        isSensitiveItself: !said.classes.isEmpty))
                 continue
             }
             // Keep the classes that its author added to an explicit label.
@@ -125,7 +130,9 @@ struct Relabelling {
             var next = Judged(found: one, classes: classes)
             if !label.isKnown { next.classes.bits |= unknown }
             let names = label.sources.map { "\($0.type)/\($0.id)" }
-            next.classes.bits |= try await records.classes(ofMedicines: names).bits
+            let medicines = try await records.classes(ofMedicines: names)
+            next.classes.bits |= medicines.bits
+            next.isSensitiveItself = !label.codes.isEmpty || !medicines.isEmpty
             let author = stored.sidecar.author
             if readers[author] == nil { readers[author] = try access.reader(ofAuthor: author) }
             for source in label.sources {
@@ -140,6 +147,7 @@ struct Relabelling {
                 if !isKnown, adopted != nil {
                     isKnown = try await access.isAuthor(author, of: other)
                 }
+                if !isKnown { isKnown = try await wasOrdinary(other, whenWriting: one) }
                 next.sources.append(Source(found: other, isKnown: isKnown))
             }
             if !label.isFixed {
@@ -149,7 +157,61 @@ struct Relabelling {
             judged.append(next)
         }
         inherit(&judged)
+        try await inheritByQuotation(&judged)
         return judged
+    }
+
+    /// Makes each record that was labelled late a source of the earlier records that quote it.
+    /// Later ones are their authors' matter: their labels would tell what a hidden record names.
+    private func inheritByQuotation(_ judged: inout [Judged]) async throws {
+        var heights: [Identifier: UInt64] = [:]
+        for one in judged where one.isSensitiveItself && RecordWording.isQuotable(one.found.row) {
+            heights[one.found.row.record] = try await labelledHeight(of: one.found)
+        }
+        guard !heights.isEmpty else { return }
+        let all = try await RecordWording.all(of: judged.map(\.found), in: records)
+        let ordinary = Set(judged.filter(\.classes.isEmpty).map(\.found.row.record))
+        for source in all {
+            guard let height = heights[source.found.row.record] else { continue }
+            let quotations = source.quotations(among: all) { ordinary.contains($0.row.record) }
+            let earlier = Set(
+                try quotations.filter { try firstHeight(of: $0) < height }.map(\.row.record))
+            for index in judged.indices where earlier.contains(judged[index].found.row.record) {
+                judged[index].sources.append(Source(found: source.found, isKnown: true))
+            }
+        }
+        inherit(&judged)
+    }
+
+    /// Whether a source got its label only after a record was first written. Its label then hides
+    /// it from that record's author, who still knew of it.
+    private func wasOrdinary(_ source: FoundRecord, whenWriting found: FoundRecord) async throws
+        -> Bool
+    {
+        guard let height = try await labelledHeight(of: source) else { return false }
+        return try height != .max && firstHeight(of: found) < height
+    }
+
+    /// The block in which an ordinary record got a label: `.max` if it has none yet, and `nil` if
+    /// it had one from the start.
+    private func labelledHeight(of found: FoundRecord) async throws -> UInt64? {
+        guard !found.data.sensitivity.isEmpty else { return .max }
+        guard found.row.version > 1 else { return nil }
+        var wasOrdinary = false
+        for (row, place) in try records.index.places(of: found.row.record).reversed() {
+            // An earlier version that does not open must not block the patient's labels.
+            let stored = await FailureLog.attempt("reading an earlier label") {
+                try await records.open(row, for: .rule, isDecided: true)
+            }
+            guard let label = stored?.sidecar.sensitivity else { continue }
+            if !label.isEmpty { return wasOrdinary ? place.height : nil }
+            wasOrdinary = true
+        }
+        return nil
+    }
+
+    private func firstHeight(of found: FoundRecord) throws -> UInt64 {
+        try records.index.places(of: found.row.record).last?.place.height ?? 0
     }
 
     /// A visit's label counts even if the record's author may not know the visit, and outlasts the

@@ -11,7 +11,7 @@ package enum SharingFeature: NodeFeature, StoreOwner {
     ]
     package static let stores = [StolenKeys.declaration]
 
-    package static let requiredServices: [any Sendable.Type] = [Eraser.self]
+    package static let requiredServices: [any Sendable.Type] = [Eraser.self, MemberCalls.self]
 
     package static func open(_ context: NodeContext) async throws {
         let exchange = try ShareExchange(context)
@@ -21,6 +21,8 @@ package enum SharingFeature: NodeFeature, StoreOwner {
         context.services.add(
             exchange, as: (any BackgroundWorker).self, (any BlockObserver).self,
             (any CopyLagSource).self, (any IntentValidator).self, (any RecordHolderSource).self)
+        context.services.add(
+            WithdrawnLabelResponder(sender: exchange.sender), as: (any MemberCallHandler).self)
         context.services.add(
             ShareWakeUp(table: context.access.shares), as: (any BlockObserver).self)
         context.services.add(

@@ -1,3 +1,4 @@
+import AccessPolicy
 import ClientKit
 import Contracts
 import FHIR
@@ -212,6 +213,65 @@ struct ScreeningTests {
             let whole = try await stage.check("fluconazole").text
             #expect(
                 !whole.contains("only part") && !whole.contains("Sensitive records"), "\(whole)")
+        }
+    }
+
+    private static func note(_ text: String, _ more: String = "") -> String {
+        #""status":"current","content":[{"attachment":{"contentType":"text/plain","#
+            + #""data":"\#(Base64.encode(Array(text.utf8)))"}}]"# + more
+    }
+
+    @Test func aLaterLabelReachesWhatQuotesTheRecordAtBothMembers() async throws {
+        try await withStage { stage in
+            let visit = #"{"reference":"Encounter/visit"}"#
+            _ = try await stage.write(
+                "Encounter", "visit", #""status":"finished","class":{"code":"AMB"}"#)
+            _ = try await stage.write(
+                "Condition", "liver",
+                #""encounter":\#(visit),"code":{"coding":[{"code":"B18.1","#
+                    + #""system":"http://hl7.org/fhir/sid/icd-10","display":"Hepatitis B"}]}"#)
+            let texts = [
+                ("DocumentReference", "named", Self.note("Known HEPATITIS-B, stable.")),
+                ("Flag", "flag", #""status":"active","code":{"text":"Gloves: hepatitis B"}"#),
+                ("DocumentReference", "other", Self.note("Hepatitis Bx was not done.")),
+            ]
+            for (type, id, elements) in texts { _ = try await stage.write(type, id, elements) }
+            _ = try await stage.write(
+                "DocumentReference", "visit",
+                Self.note("Liver, as above.", #","context":{"encounter":[\#(visit)]}"#))
+            for member in [stage.hospital, stage.clinic] {
+                try await member.put(
+                    "Patient", "ada",
+                    #","name":[{"family":"Quill","given":["Ada"]}],"birthDate":"1980-05-17","#
+                        + #""identifier":[{"system":"http://hl7.org/fhir/sid/us-ssn","value":"47"}]"#
+                )
+            }
+            try await stage.share()
+            try await stage.drain()
+            for (type, id, elements) in texts {
+                try await stage.clinic.put(
+                    type, id, #","subject":{"reference":"Patient/ada"},"# + elements)
+            }
+            func labelled(at member: TestMember) throws -> [String] {
+                try (texts.map { ($0.0, $0.1) } + [("DocumentReference", "visit")]).filter {
+                    try member.node.records.index.found(type: $0, fhirID: $1)?.data.sensitivity
+                        .codes == ["sex"]
+                }.map(\.1)
+            }
+
+            let officer = try await stage.hospital.enrol(.privacyOfficer, .practitioner)
+            try await officer.label("Condition", "liver", as: "sex")
+            #expect(try labelled(at: stage.hospital) == ["named", "flag", "visit"])
+            _ = try await TestNetwork.value("the clinic's quotations have the label") {
+                try labelled(at: stage.clinic) == ["named", "flag"] ? true : nil
+            }
+
+            // Its label would tell the author what a hidden record names.
+            _ = try await stage.write("DocumentReference", "guess", Self.note("Hepatitis B"))
+            let access = stage.hospital.node.access
+            #expect(try await access.relabel(after: nil, by: officer.caller).changed.isEmpty)
+            try await officer.label("Condition", "liver", as: "none")
+            #expect(try labelled(at: stage.hospital).isEmpty)
         }
     }
 

@@ -30,7 +30,7 @@ package final class ShareExchange: Sendable {
     private enum Job: Hashable, Comparable {
         case settling
         case member(Identifier)
-        case orders, labels, relationships, disclosures
+        case orders, labels, quotations, relationships, disclosures
     }
 
     /// The shortest and the longest pause between polls of other nodes. The longest bounds the
@@ -89,6 +89,11 @@ package final class ShareExchange: Sendable {
                 await repeating(.orders) { try await orders.carry(hasCopies: table.mayHaveCopies) }
             }
             group.addTask { [self] in await repeating(.labels) { try await access.followLabels() } }
+            group.addTask { [self] in
+                await repeating(.quotations) {
+                    try await receiver.quoted.follow(after: receiver.turns)
+                }
+            }
             group.addTask { [self] in
                 await repeating(.relationships) {
                     // A restored node knows neither all visits nor who objects.
@@ -187,7 +192,7 @@ package final class ShareExchange: Sendable {
         switch job {
         case .orders, .labels: true
         case .relationships: (try? access.environment().model).map { $0 != .relationship } ?? false
-        case .settling, .disclosures, .member: !table.hasPartners
+        case .settling, .quotations, .disclosures, .member: !table.hasPartners
         }
     }
 

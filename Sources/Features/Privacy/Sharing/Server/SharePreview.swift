@@ -42,7 +42,8 @@ package struct SharePreview: Sendable {
         for found in records.prefix(count) where try reader.authorize(.opening, found) {
             let stored = try await reader.opened(found.row)
             let resource = try stored.parsed()
-            let parts = try reader.access.unclassified(in: stored) + Self.bodies(of: resource)
+            let parts =
+                try reader.access.unclassified(in: stored) + Unclassified.bodies(of: resource)
             let title =
                 ["code", "medicationCodeableConcept", "vaccineCode", "type"]
                 .compactMap { resource[$0]?.concept }.first ?? found.row.type
@@ -53,17 +54,6 @@ package struct SharePreview: Sendable {
                     looksSensitive: parts.contains(where: looksSensitive)))
         }
         return items
-    }
-
-    /// The plain text in a document's own attachments, where the console keeps a note.
-    private static func bodies(of resource: JSONView) -> [Unclassified] {
-        resource.items("content").compactMap { content in
-            guard let attachment = content["attachment"],
-                attachment["contentType"]?.string?.hasPrefix("text/") == true,
-                let bytes = attachment["data"]?.string.flatMap({ Base64.decode($0) })
-            else { return nil }
-            return .text(String(decoding: bytes, as: UTF8.self))
-        }
     }
 
     /// The locators of the versions that a choice stands for. `all` leaves out those that look

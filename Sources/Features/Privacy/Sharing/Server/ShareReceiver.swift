@@ -36,6 +36,7 @@ package final class ShareReceiver: Sendable {
     let replaced = Mutex<Set<Identifier>>([])
 
     let awaited = AwaitedShares()
+    let quoted: QuotedCopies
 
     /// Shares with a refused batch, and until when each is skipped so that the others continue.
     private let refused = Mutex<[Digest: ContinuousClock.Instant]>([:])
@@ -52,6 +53,7 @@ package final class ShareReceiver: Sendable {
         table = eraser.table
         emergencies = context.access.emergencies
         self.reads = reads
+        quoted = QuotedCopies(context.access)
         index = eraser.index
         vault = eraser.vault
         state = eraser.reader.state
@@ -190,6 +192,7 @@ package final class ShareReceiver: Sendable {
         else { return nil }
         var kept = try vault.keystore.kept(id) ?? WireKeptShare()
         let withdrawn = Set(batch.withdrawn.compactMap { Identifier($0) })
+        for record in withdrawn { await quoted.note(record, of: id) }
         // A batch without a keyring carries only the patient's objections and merges.
         guard batch.hasKeyring else {
             try await eraser.withdraw(withdrawn, of: id, from: share.custodian)
@@ -310,9 +313,10 @@ package final class ShareReceiver: Sendable {
         } catch {
             throw VaultProblem.error(error)
         }
+        let labelled = copies.map(\.sidecar).filter { $0.version > 1 && !$0.sensitivity.isEmpty }
+        for copy in labelled { await quoted.note(copy.record, of: share) }
         try index.add(copies.map { try $0.indexed(for: index) })
         table.arrivals.step()
-        let labelled = copies.map(\.sidecar).filter { $0.version > 1 && !$0.sensitivity.isEmpty }
         for found in try index.lineage.derived(from: labelled.map(\.record)) {
             if let patient = found.data.subject { grown.note(patient, by: found.row.record) }
         }
