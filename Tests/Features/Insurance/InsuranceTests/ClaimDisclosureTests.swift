@@ -32,6 +32,7 @@ import VaultSharing
             try await stage.insure()
             try await auditOtherCalls(stage)
             let claim = try await discloseAndAudit(stage)
+            try await withholdNotes(stage)
             try await labelAndErase(stage)
             try await withholdUntilConsent(stage)
             try await correct(stage)
@@ -132,6 +133,39 @@ import VaultSharing
         #expect(bundled.codes.first == "approved")
         #expect(try await !stage.file(bundled).contains("in-progress"))
         return claim
+    }
+
+    private func withholdNotes(_ stage: Stage) async throws {
+        try await stage.condition("noted")
+        let first = try await stage.submit("N", citing: "noted")
+        #expect(try stage.insurerHas("Condition", "noted"))
+        try await stage.hospital.put(
+            "Condition", "noted",
+            #","subject":{"reference":"Patient/41"},"note":[{"text":"seropositiva"}]"#)
+        try await stage.insurerLoses("Condition", "noted")
+        let second = try await stage.submit("O", citing: "noted")
+        #expect(second.disposition.contains("Condition/noted (notes, files or unknown terms"))
+        for claim in [first, second] {
+            #expect(try await !stage.officer.get(claim.path).shows("seropositiva"))
+        }
+
+        let reason = #","reasonCode":[{"text":"\#(String(repeating: "Entzug ", count: 20))x"}]"#
+        try await stage.hospital.put("Encounter", "worded", Stage.visit(of: "41") + reason)
+        let visit = try await stage.submit(Stage.claim(Stage.line("P", "1"), visit: "worded"))
+        #expect(visit.codes.first == "approved")
+        #expect(try !stage.insurerHas("Encounter", "worded"))
+
+        var consent = ConsentDraft()
+        consent.provision.role = "insurer-officer"
+        consent.provision.purposes = ["hpaymt"]
+        consent.provision.sensitivity = Choice<Sensitivity>.all.codes
+        let given = try await stage.patientSigns(consent)
+        try await stage.officer.wait(second.path, for: "seropositiva")
+        var command = WireBasisCommand()
+        command.end.basis = given.bytes.field
+        command.end.reason = "withdrawn"
+        try await stage.patient.stamp("basis", Wire.encode(command))
+        try await stage.insurerLoses("Condition", "noted")
     }
 
     private func labelAndErase(_ stage: Stage) async throws {

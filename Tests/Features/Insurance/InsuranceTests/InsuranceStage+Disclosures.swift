@@ -20,7 +20,7 @@ extension InsuranceStage {
         let meta = label.map { #","meta":{"security":[{"system":"\#(system)","code":"\#($0)"}]}"# }
         try await hospital.put(
             "Condition", id,
-            #","subject":{"reference":"Patient/41"},"note":[{"text":"note on \#(id)"}]"#
+            #","subject":{"reference":"Patient/41"},"onsetString":"note on \#(id)""#
                 + (meta ?? ""))
     }
 

@@ -17,7 +17,7 @@ extension Story {
     private func diagnose(_ code: String, note: Marker) async throws -> String {
         try await create(
             "Condition",
-            subject + #","note":[{"text":"\#(note)"}],"code":{"text":"Illness","#
+            subject + #","onsetString":"\#(note)","code":{"text":"Illness","#
                 + #""coding":[{"system":"http://snomed.info/sct","code":"\#(code)"}]}"#)
     }
 

@@ -114,11 +114,31 @@ struct Citation: Codable, Sendable {
 
 /// The records that a provider shares for a claim.
 struct Evidence: Codable, Sendable {
+    /// When a visit took place, by its provider's word. A typed reason keeps the Encounter back,
+    /// and must not have each such claim flagged as citing no visit.
+    struct Visit: Codable, Sendable {
+        let status, start, end: String?
+
+        init(_ encounter: JSONView) {
+            status = encounter["status"]?.string
+            start = encounter["period"]?["start"]?.string
+            end = encounter["period"]?["end"]?.string
+        }
+
+        var encounter: JSONObject {
+            JSONObject([
+                "resourceType": "Encounter", "status": status,
+                "period": JSONObject(["start": start, "end": end]),
+            ])
+        }
+    }
+
     /// The Claim itself, if it is more than its bill.
     var claim: Citation?
     var cited: [Citation] = []
     /// The ids of the shares that deliver these records.
     var shares: [String] = []
+    var visits: [Visit]?
 
     var all: [Citation] { cited + [claim].compactMap { $0 } }
 }

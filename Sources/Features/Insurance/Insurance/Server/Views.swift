@@ -73,6 +73,7 @@ struct WithheldRecord: Codable, Sendable {
         case billUnconfirmed = "bill-unconfirmed"
         /// At the insurer: nothing was paid, and the provider can no longer be asked.
         case providerLeft = "provider-left"
+        case unclassified
         case noPolicy = "no-policy"
         case noPatient = "no-patient"
         case unavailable
@@ -93,6 +94,7 @@ struct WithheldRecord: Codable, Sendable {
             ? localized("the claim's diagnoses and other details") : reference
         return switch reason {
         case .notPermitted: localized("\(what) (the patient has not permitted it)")
+        case .unclassified: localized("\(what) (notes, files or unknown terms need a consent)")
         case .billNotPermitted: localized("the whole claim, until the patient consents")
         case .billWithdrawn: localized("the services billed (the patient no longer permits it)")
         case .billUnconfirmed: localized("the services billed (until the provider's node answers)")

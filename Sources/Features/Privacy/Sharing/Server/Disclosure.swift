@@ -19,7 +19,11 @@ package struct Disclosure: Hashable, Sendable {
     }
 
     /// What keeps a record from a recipient.
-    package enum Obstacle: Sendable { case objection, needsConsent }
+    package enum Obstacle: Sendable {
+        case objection, needsConsent
+        /// Its label would let it go to an insurer, but a part of it is not known to be ordinary.
+        case unclassified
+    }
 
     /// Who reads them there.
     package enum Audience: Hashable, Sendable {

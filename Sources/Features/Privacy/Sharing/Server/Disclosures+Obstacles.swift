@@ -9,15 +9,58 @@ extension Disclosures {
         -> Disclosure.Obstacle?
     {
         guard disclosure.ground != .required else { return nil }
-        let data = found.data
+        if let obstacle = try obstacle(to: found.data, in: disclosure) { return obstacle }
+        return try screens(found, in: disclosure) && access.isUnclassified(found.data)
+            && !permitsUnclassified(found.data, in: disclosure) ? .unclassified : nil
+    }
+
+    /// Whether only what is known to be ordinary may go by itself: so it is with the records that a
+    /// claim cites. The claim and the answers about it are written for the insurer.
+    func screens(_ found: FoundRecord, in disclosure: Disclosure) throws -> Bool {
+        guard disclosure.purpose == .hpaymt, disclosure.ground != .required,
+            found.row.record != disclosure.topic, found.row.type != "Claim"
+        else { return false }
+        // An answer's id is its claim's with a number.
+        let claim = String(found.row.fhirID.prefix(2 * Identifier.size))
+        return try found.row.type != "Communication" || Identifier(hex: claim) == nil
+            || records.index.current(type: "Claim", fhirID: claim) == nil
+    }
+
+    /// Whether a record that may be of any class may go: a consent names it or covers all classes,
+    /// or it covers the record's label and the patient has kept no class back.
+    func permitsUnclassified(_ data: AccessedData, in disclosure: Disclosure) throws -> Bool {
+        var any = data
+        any.sensitivity = .all
+        guard let obstacle = try obstacle(to: any, in: disclosure) else { return true }
+        let consents = try consents(about: data.subject, to: disclosure)
+        if consents.contains(where: {
+            $0.records.contains(data.record) && $0.isInForce(atMs: access.clock())
+        }) {
+            return try self.obstacle(to: data, in: disclosure, on: .consent) == nil
+        }
+        return obstacle != .objection && !data.sensitivity.isEmpty
+            && consents.allSatisfy { $0.exceptions.isEmpty && $0.untouched.isEmpty }
+    }
+
+    private func consents(about subject: Identifier?, to disclosure: Disclosure) throws
+        -> [AccessRule]
+    {
+        guard let subject else { return [] }
+        return try patients(subject).flatMap { access.consents.given(about: $0) }
+            .compactMap { try consent($0, to: disclosure) }
+    }
+
+    /// - Parameter ground: in place of the disclosure's.
+    private func obstacle(
+        to data: AccessedData, in disclosure: Disclosure, on ground: Disclosure.Ground? = nil
+    ) throws -> Disclosure.Obstacle? {
+        let ground = ground ?? disclosure.ground
         let member = disclosure.member
         var rules = try objections(of: data.subject, to: member, for: disclosure.purpose)
         rules += try access.jointObjections(
             about: data, to: member, for: Choice([disclosure.purpose]))
-        let needsConsent = disclosure.ground == .consent || !data.sensitivity.isEmpty
-        if needsConsent, let subject = data.subject {
-            rules += try patients(subject).flatMap { access.consents.given(about: $0) }
-                .compactMap { try consent($0, to: disclosure) }
+        if ground == .consent || !data.sensitivity.isEmpty {
+            rules += try consents(about: data.subject, to: disclosure)
         }
         // A patient's rules about a member's staff apply to this audience too.
         let staff = AccessCaller(
@@ -25,7 +68,7 @@ extension Disclosures {
         switch try step(data, by: staff, for: disclosure.purpose, under: rules) {
         case .objection: return .objection
         case .consent: return nil
-        case nil where disclosure.ground == .agreement: return nil
+        case nil where ground == .agreement: return nil
         default: return .needsConsent
         }
     }

@@ -16,6 +16,8 @@ extension ShareSender {
         let isHanded: Bool
         /// The locators of the versions that a person has chosen, although they are unclassified.
         let chosen: Set<Data>
+        /// What a feature gives by this share, if one opened it.
+        let disclosure: Disclosure?
         /// The most that anybody at the grantee may be allowed to read.
         var rule: AccessRule
         /// The patient's objections to parts of the share.
@@ -38,9 +40,11 @@ extension ShareSender {
             self.ring = ring
             isHanded = kept.handed
             termsBytes = [UInt8](kept.terms)
-            terms = try Wire.decode(
+            let terms = try Wire.decode(
                 WireShareTerms.self, from: termsBytes, what: "terms",
                 limitBytes: WireLimit.intentBytes)
+            self.terms = terms
+            disclosure = basis.flatMap { Disclosure($0, terms) }
             chosen = Set(kept.included)
             patient = Identifier(kept.patient) ?? Identifier(terms.patient)
             guard let basis else {

@@ -26,13 +26,22 @@ extension ShareSender {
     /// learn of one that has a label, nor does a guardian of what is hidden from them.
     func tellsOfHoldingBack(_ row: VersionRow, _ given: Given) throws -> Bool {
         guard SensitivityLabel.isClinical(row.type), given.terms.portalToken == nil,
-            let newest = try records.index.found(record: row.record), !newest.row.deleted
+            given.disclosure == nil, let newest = try records.index.found(record: row.record),
+            !newest.row.deleted
         else { return false }
         return try reaches(given, newest.data, as: newest.data.sensitivity, isDated: true)
             && isScreenedOut(newest.data, by: given)
     }
 
     private func screens(_ data: AccessedData, _ given: Given) throws -> Bool {
+        // The disclosure's review comes too late for a version that adds a note, and overlooks the
+        // earlier ones.
+        if let disclosure = given.disclosure {
+            let disclosures = access.services[ShareExchange.self].disclosures
+            guard let found = try records.index.found(record: data.record) else { return false }
+            return try disclosures.screens(found, in: disclosure)
+                && !disclosures.permitsUnclassified(data, in: disclosure)
+        }
         // An emergency, a law and an order say themselves what they need.
         guard ![.emergency, .duty, .order].contains(given.rule.kind), given.records.isEmpty,
             !given.terms.records.contains(data.record.bytes.field)
