@@ -1,8 +1,8 @@
 import AccessAudit
-package import Contracts
+import Contracts
 package import FHIR
 import FHIRSearch
-package import LedgerCore
+import LedgerCore
 import NodeSupport
 package import RecordStore
 import SearchIndex
@@ -43,21 +43,14 @@ extension AccessControl {
         }
     }
 
-    /// The same for a reader who must not see one, also while the index lacks its marks.
-    func mayBeUnclassified(_ data: AccessedData) throws -> Bool {
-        guard try hasMarks else { return !["AllergyIntolerance", "Patient"].contains(data.type) }
-        return try isUnclassified(data)
-    }
-
-    /// Whether a guardian from whom some classes are hidden must not learn of a record; true for an
-    /// erased one.
-    package func mayHave(_ classes: Choice<Sensitivity>, _ record: Identifier) throws -> Bool {
-        guard !classes.isEmpty else { return false }
-        guard let found = try records.index.found(record: record) else { return true }
-        let naming =
-            found.row.type == "Binary" ? try records.index.found(naming: found.row) : [found]
-        return try records.index.mayHave(classes, found)
-            || naming.contains { try mayBeUnclassified($0.data) }
+    /// The same for a guardian who must not see one unless they wrote it, also while the index
+    /// lacks its marks.
+    func isUnclassified(_ data: AccessedData, for guardian: Identifier?) throws -> Bool {
+        let isEssential = ["AllergyIntolerance", "Patient"].contains(data.type)
+        guard try hasMarks ? isUnclassified(data) : !isEssential else { return false }
+        guard let guardian else { return true }
+        let entries = try data.entries ?? records.index.ask { try $0.entries(data.record) }
+        return !RoleMark.isWritten(by: guardian, entries)
     }
 
     /// Whether the formulary knows a medicine to be sensitive; `nil` if it does not know it.
@@ -121,10 +114,8 @@ extension RecordReader {
     /// somebody else wrote and nothing has classified may be of those classes.
     func screened(_ data: AccessedData) throws -> AccessedData {
         guard let classes = data.subject.flatMap({ request.unseen[$0] }),
-            try access.mayBeUnclassified(data)
+            try access.isUnclassified(data, for: caller.person)
         else { return data }
-        let entries = try data.entries ?? records.index.ask { try $0.entries(data.record) }
-        guard !RoleMark.isWritten(by: caller.person, entries) else { return data }
         var data = data
         data.sensitivity.bits |= classes.bits
         return data

@@ -81,8 +81,12 @@ package struct ConsentAuthority: Sendable {
     /// Refuses consents and objections from someone who does not speak for the patient, including
     /// those that the ledger would accept from a single staff member.
     ///
-    /// - Parameter stamps: the intent's signatures.
-    package func requireSpeaker(_ intent: Intent, _ stamps: [EStamp]) async throws {
+    /// - Parameters:
+    ///   - stamps: the intent's signatures.
+    ///   - access: knows what is hidden from a guardian.
+    package func requireSpeaker(_ intent: Intent, _ stamps: [EStamp], _ access: AccessControl)
+        async throws
+    {
         guard intent.contract == Contracts.Name.basis.rawValue else { return }
         let command = try Wire.command(WireBasisCommand.self, from: intent.command)
         switch command.command {
@@ -126,7 +130,7 @@ package struct ConsentAuthority: Sendable {
             let capacity =
                 try await isOwn
                 ? Capacity(rawValue: basis.opened.capacity)
-                : capacity(ofEnding: basis.opened, terms, by: intent.author)
+                : capacity(ofEnding: basis.opened, terms, by: intent.author, access)
             // The ledger would accept a staff member who is also a patient here, since it does not
             // know whose records these are.
             guard let capacity, try capacity != .witnessed || areTwoOfStaff(stamps) else {
@@ -140,7 +144,8 @@ package struct ConsentAuthority: Sendable {
     ///
     /// - Parameter terms: `nil` if they are lost, so that the patient is unknown.
     private func capacity(
-        ofEnding basis: WireOpenBasis, _ terms: WireShareTerms?, by person: Identifier
+        ofEnding basis: WireOpenBasis, _ terms: WireShareTerms?, by person: Identifier,
+        _ access: AccessControl
     ) async throws -> Capacity? {
         guard let terms else { return .witnessed }
         // Once the Patient is erased, nobody can prove their authority to act for that patient.
@@ -148,7 +153,7 @@ package struct ConsentAuthority: Sendable {
             return .witnessed
         }
         guard let speaker = try await speaker(person, for: terms),
-            try !index.touches(speaker.except, basis, terms)
+            try !access.touches(speaker.except, basis, terms)
         else { return nil }
         // A merge may be wrong, and an objection that has ended does not come back.
         guard speaker.capacity != .witnessed, basis.kind == AccessRule.Kind.objection.rawValue,

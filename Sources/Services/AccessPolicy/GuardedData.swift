@@ -4,22 +4,33 @@ package import RecordStore
 
 /// Checks for anything that would reveal data in the classes hidden from a guardian. All are false
 /// if no class is hidden.
-extension RecordIndex {
-    /// Whether a record may have data of some classes; true for an erased one. A file is as
-    /// sensitive as the records that reference it.
-    package func mayHave(_ classes: Choice<Sensitivity>, _ record: Identifier) throws -> Bool {
+extension AccessControl {
+    /// Whether a record may have data of some classes, by its label or because a part of it is
+    /// unclassified; true for an erased one.
+    ///
+    /// - Parameter guardian: what they wrote themselves counts by its label alone.
+    package func mayHave(
+        _ classes: Choice<Sensitivity>, _ record: Identifier, for guardian: Identifier? = nil
+    ) throws -> Bool {
         guard !classes.isEmpty else { return false }
-        return try found(record: record).map { try mayHave(classes, $0) } ?? true
+        return try records.index.found(record: record).map {
+            try mayHave(classes, $0, for: guardian)
+        } ?? true
     }
 
-    /// Whether a record that was already looked up may have data of some classes.
-    package func mayHave(_ classes: Choice<Sensitivity>, _ found: FoundRecord) throws -> Bool {
-        guard !classes.isEmpty, found.row.type == "Binary" else {
-            return found.data.sensitivity.isForbidden(by: classes)
-        }
-        let naming = try self.found(naming: found.row)
-        return naming.isEmpty
-            || naming.contains { $0.data.sensitivity.isForbidden(by: classes) }
+    /// The same for a record that was already looked up. A file is as sensitive as the records that
+    /// reference it.
+    package func mayHave(
+        _ classes: Choice<Sensitivity>, _ found: FoundRecord, for guardian: Identifier? = nil
+    ) throws -> Bool {
+        guard !classes.isEmpty else { return false }
+        let naming =
+            found.row.type == "Binary" ? try records.index.found(naming: found.row) : [found]
+        return try naming.isEmpty
+            || naming.contains {
+                try $0.data.sensitivity.isForbidden(by: classes)
+                    || isUnclassified($0.data, for: guardian)
+            }
     }
 
     /// Whether a consent or objection affects any of these classes, or names a record that has one.

@@ -35,7 +35,7 @@ extension AccessControl {
             // What staff share reaches no sensitive data.
             guard let basis = try Digest(hex: about).flatMap(state.basis) else { return false }
             let terms = try records.vault.keystore.shareTerms(basis.opened.terms)
-            return try terms.map { try records.index.touches(classes, basis.opened, $0) } ?? true
+            return try terms.map { try touches(classes, basis.opened, $0) } ?? true
         default: return false
         }
     }

@@ -35,6 +35,6 @@ extension Consents: IntentValidator {
     package func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?)
         async throws
     {
-        try await records.authority.requireSpeaker(intent, stamps)
+        try await records.authority.requireSpeaker(intent, stamps, access)
     }
 }

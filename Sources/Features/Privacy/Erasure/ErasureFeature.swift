@@ -28,7 +28,7 @@ package enum ErasureFeature: NodeFeature {
         context.services.add(DerivedRemainders(eraser: eraser), as: (any RemainderSource).self)
         context.services.add(
             ErasureValidator(
-                records: context.records,
+                access: context.access,
                 secondSigner: SecondSigner(context.records, context.configuration)),
             as: (any IntentValidator).self)
     }
@@ -73,12 +73,12 @@ extension Eraser: PrimaryWorker {
 
 /// Refuses erasures that retention rules, or the records themselves, do not allow.
 private struct ErasureValidator: IntentValidator {
-    let records: Records
+    let access: AccessControl
     let secondSigner: SecondSigner
 
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
-        try await ErasureRules(records).requireAllowed(
-            intent, isCosigned: stamps.count > 1, secondSigner, reader)
+        try await ErasureRules(access.records).requireAllowed(
+            intent, isCosigned: stamps.count > 1, secondSigner, access, reader)
     }
 }
 

@@ -202,6 +202,13 @@ struct ScreeningTests {
             let inbox = try await stage.mother.get("/api/v1/inbox").text
             #expect(inbox.contains(ordinary[0].record), "\(inbox)")
             #expect(hidden.filter { inbox.contains($0.0.record) }.map(\.1) == [])
+            for (written, mayAsk) in [(hidden[0].0, false), (ordinary[2], true)] {
+                let request = ErasureContractCommand.request(
+                    records: [try #require(Identifier(hex: written.record))], ground: "unlawful",
+                    reason: "checked")
+                let id = try? await stage.mother.stamp("erasure", request.bytes)
+                #expect((id != nil) == mayAsk, "\(written.name)")
+            }
             let report = try await stage.check("fluconazole")
             #expect(
                 report.shows(

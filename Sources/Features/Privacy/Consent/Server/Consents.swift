@@ -24,6 +24,7 @@ package final class Consents: Sendable {
         var isVoid = false
     }
 
+    let access: AccessControl
     let records: Records
     private let rules: RuleTable
     let shares: ShareTable
@@ -49,6 +50,7 @@ package final class Consents: Sendable {
         rules = context.access.rules
         shares = context.access.shares
         clock = context.clock
+        access = context.access
         merges = MergedConsents(records)
     }
 
@@ -150,7 +152,7 @@ package final class Consents: Sendable {
                 Capacity.patient.kinds.map(\.rawValue).contains(basis.opened.kind),
                 let terms = try keystore.shareTerms(basis.opened.terms),
                 try Identifier(basis.opener) == person
-                    || !records.index.touches(speaker.except, basis.opened, terms)
+                    || !access.touches(speaker.except, basis.opened, terms)
                         && reader.map({ try isOfficer || knows($0, terms) }) ?? true
             else { return nil }
             let draft = try ConsentDraft(basis, terms) { record in

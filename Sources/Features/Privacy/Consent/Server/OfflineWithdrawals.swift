@@ -120,7 +120,8 @@ extension OfflineWithdrawals: IntentValidator, OfflineCommandHandler {
         if let refused { overlay.set(.basis(id), refused) }
         guard try refused != nil || narrowsAccess(command, id) else { return false }
         let verified = try await engine.verify([transaction])[0].get()
-        try await records.authority.requireSpeaker(transaction.intent, transaction.stamps)
+        try await records.authority.requireSpeaker(
+            transaction.intent, transaction.stamps, consents.access)
         let nowMs = try outbox.requireAcceptable(verified, &overlay)
         guard refused == nil else {
             try forget(id)

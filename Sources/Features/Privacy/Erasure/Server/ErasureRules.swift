@@ -133,14 +133,15 @@ package struct ErasureRules: Sendable {
 
     /// Refuses a command of the contract erasure that this node's member may not give.
     func requireAllowed(
-        _ intent: Intent, isCosigned: Bool, _ second: SecondSigner, _ reader: RecordReader?
+        _ intent: Intent, isCosigned: Bool, _ second: SecondSigner, _ access: AccessControl,
+        _ reader: RecordReader?
     ) async throws {
         guard intent.contract == Contracts.Name.erasure.rawValue else { return }
         let command = try Wire.command(WireErasureCommand.self, from: intent.command)
         switch command.command {
         case .request(let request):
             let rows = try rows(request.records)
-            try await requireOwn(rows, intent.author)
+            try await requireOwn(rows, intent.author, access)
             try requireOnLedger(rows)
             for subject in Set(try rows.map { try index.subject(of: $0.record) }) {
                 try await reader?.access.note(.erasure, by: intent.author, for: subject)
@@ -262,13 +263,15 @@ package struct ErasureRules: Sendable {
 
     /// A patient asks for what is said about themselves, a guardian for that about which they
     /// decide, and nothing else but the files that only these records name.
-    private func requireOwn(_ rows: [VersionRow], _ author: Identifier) async throws {
+    private func requireOwn(_ rows: [VersionRow], _ author: Identifier, _ access: AccessControl)
+        async throws
+    {
         let own = [Role.patient, .guardian].map(\.rawValue)
         guard try (state.person(author)?.roles ?? []).allSatisfy(own.contains) else { return }
         for row in rows where row.type != "Binary" {
             if let subject = try index.subject(of: row.record),
                 let speaker = try await records.authority.speaker(author, for: subject),
-                try !index.mayHave(speaker.except, row.record)
+                try !access.mayHave(speaker.except, row.record, for: author)
             {
                 continue
             }

@@ -241,7 +241,7 @@ package final class ReleaseService: Sendable {
     private func decides(_ speaker: ConsentGrantor, about file: AskedFile) async throws -> Bool {
         guard !speaker.except.isEmpty else { return true }
         let asked = try await asAsked(file)
-        return try !records.index.mayHave(speaker.except, asked)
+        return try !access.mayHave(speaker.except, asked)
             && !access.mayHave(speaker.except, asked.row.record)
     }
 

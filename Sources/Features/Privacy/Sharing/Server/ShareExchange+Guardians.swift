@@ -41,6 +41,6 @@ extension ShareExchange {
         // rest holds.
         let untouched = Choice<Sensitivity>(codes: terms.untouched) ?? Choice<Sensitivity>.none
         guard !speaker.except.isPermitted(by: untouched) else { return false }
-        return try sender.records.index.touches(speaker.except, basis.opened, terms)
+        return try access.touches(speaker.except, basis.opened, terms)
     }
 }
