@@ -9,8 +9,8 @@ import SearchIndex
 
 /// A service that knows medicines by their names.
 package protocol MedicineClassifier: Sendable {
-    /// Whether taking a medicine reveals a sensitive condition; `nil` unless every word of the name
-    /// is known.
+    /// Whether taking a medicine reveals a sensitive condition that its classes do not name; `nil`
+    /// unless every word of the name is known.
     func isSensitive(medicine name: String) throws -> Bool?
 }
 
@@ -80,9 +80,10 @@ extension AccessControl {
             }
             return isLabelled(SensitivityLabel(of: try concept.parsed(), by: rules).codes)
         case .medicine(let name, let isCoded):
-            if rules.isOrdinary(name) || isNamedByLabel(name) || isCoded && !label.isEmpty {
-                return true
-            }
+            if rules.isOrdinary(name) { return true }
+            // A record from before the formulary knew the medicine lacks its label.
+            guard isLabelled(rules.classesOfMedicine(name)) else { return false }
+            if isNamedByLabel(name) || isCoded && !label.isEmpty { return true }
             return try isSensitive(medicine: name).map { !$0 } ?? isCoded
         case .medication(let id):
             guard try hasMarks, let found = try records.index.found(type: "Medication", fhirID: id),

@@ -135,6 +135,8 @@ private struct SensitivityWalk {
     private var isNamed = false
     /// Whether the walk is in a questionnaire `item`, whose `text` is a question.
     private var isAsked = false
+    /// Whether the walk is in a concept or a reference that names a medicine.
+    private var isMedicine = false
     private let rules: SensitivityTable
     private let types: SensitivityTable.System?
     private let references: SensitivityTable.System?
@@ -155,7 +157,7 @@ private struct SensitivityWalk {
         for (key, value) in view.members {
             if let name, key.isString(name) { continue }
             switch value.kind {
-            case .object, .array: visit(value, of: key)
+            case .object, .array: visit(value, of: key, in: view)
             case .string where key.isString("system"): system = value.string
             case .string where key.isString("code"): code = value.string
             case .string where key.isString("display") || key.isString("title"): display = value
@@ -181,17 +183,22 @@ private struct SensitivityWalk {
         codes.formUnion(rules?.classes(of: code) ?? [])
     }
 
-    private mutating func visit(_ value: JSONView, of key: JSONView) {
+    private mutating func visit(_ value: JSONView, of key: JSONView, in parent: JSONView) {
         if value.kind == .array, key.isString("reference") { hasSource = true }
-        let before = (readsNames, isNamed, isAsked)
+        let before = (readsNames, isNamed, isAsked, isMedicine)
         readsNames = readsNames && !SensitivityWalk.others.contains(key)
         isNamed =
             key.isString("coding") || key.isString("medicationReference")
             || key.isString("attachment") || key.isString("presentedForm")
         isAsked = key.isString("item")
+        isMedicine =
+            isMedicine || SensitivityWalk.medicines.contains(key)
+            || key.isString("code") && parent["resourceType"]?.isString("Medication") == true
         visit(value)
-        (readsNames, isNamed, isAsked) = before
+        (readsNames, isNamed, isAsked, isMedicine) = before
     }
+
+    private static let medicines: KeySet = ["medicationCodeableConcept", "medicationReference"]
 
     /// Elements below which `text` and `display` are ignored. Labels count by their code, names
     /// and addresses are not concepts, and notes, dosage warnings and reference ranges also mention
@@ -213,6 +220,7 @@ private struct SensitivityWalk {
     private mutating func read(_ name: JSONView) {
         guard readsNames, let text = name.string else { return }
         codes.formUnion(rules.words.classes(of: text))
+        if isMedicine { codes.formUnion(rules.classesOfMedicine(text)) }
     }
 
     private mutating func add(_ value: JSONView, _ rules: SensitivityTable.System?) {

@@ -89,6 +89,9 @@ package struct SensitivityTable: Sendable {
     /// The codes and whole texts that are declared to be ordinary, by code system.
     private var ordinary: [String: System] = [:]
 
+    /// The classes of a medicine by its name, which a formulary knows for brands too.
+    package var classesOfMedicine: @Sendable (String) -> Set<String> = { _ in [] }
+
     private init() {
         declareOrdinary(
             SensitivityRules.ordinaryWords.split(separator: " ").map(String.init),

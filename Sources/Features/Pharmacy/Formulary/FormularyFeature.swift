@@ -34,6 +34,9 @@ package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
         {
             throw NodeError(.conflict, fault, hint: formatHint)
         }
+        context.records.medicineLabels.use { name in
+            FailureLog.attempt("labelling a medicine") { try files.classes(ofMedicine: name) } ?? []
+        }
         context.services.add(
             FormularyStore(
                 files: files,
@@ -64,14 +67,8 @@ package struct FormularyStore: TermSource {
 }
 
 extension FormularyStore: MedicineClassifier {
-    /// The starter set counts too, so that a formulary without `sensitive` entries reveals nothing.
     package func isSensitive(medicine name: String) throws -> Bool? {
-        let own = try current()
-        let starter = try DrugKnowledge.starter()
-        let product = own.product(name)
-        let groups = product.groups.union(product.ingredients.flatMap { starter.tags[$0] ?? [] })
-        if !groups.isDisjoint(with: own.sensitive.union(starter.sensitive)) { return true }
-        return product.isRecognised && product.corrections.isEmpty ? false : nil
+        try current().isSensitive(medicine: name)
     }
 }
 

@@ -40,6 +40,7 @@ package final class Records: Sendable {
 
     /// Maps clinical codes to sensitivity classes.
     package let sensitivity: SensitivityTable
+    package let medicineLabels: MedicineLabels
 
     /// Serialises writes to the same resource.
     package let turns = KeyedMutex()
@@ -62,7 +63,11 @@ package final class Records: Sendable {
         clock = committer.clock
         self.hearing = hearing
         files = configuration.files
-        sensitivity = try SensitivityFile.read(configuration.directory)
+        let medicineLabels = MedicineLabels()
+        var rules = try SensitivityFile.read(configuration.directory)
+        rules.classesOfMedicine = { medicineLabels.classes(of: $0) }
+        self.medicineLabels = medicineLabels
+        sensitivity = rules
         uploadTable = try UploadTable(committer.vault)
         reservationKeys.skip(LostWrites(lost: index.lost, reader: reader, member: committer.member))
     }

@@ -96,7 +96,8 @@ struct ScreeningTests {
                 mother.identifier + #","patient":{"reference":"Patient/ada"},"relationship":"#
                     + #"[{"coding":[{"code":"MTH"}]}],"period":{"end":"2099-12-31"},"extension":"#
                     + #"[{"url":"urn:cairn:guardian-scope","#
-                    + #""extension":[{"url":"except","valueCode":"sex"}]}]"#)
+                    + #""extension":[{"url":"except","valueCode":"sex"},"#
+                    + #"{"url":"except","valueCode":"psy"}]}]"#)
         }
 
         func write(_ type: String, _ id: String, _ elements: String) async throws -> Written {
@@ -126,6 +127,13 @@ struct ScreeningTests {
             let last = try await write(
                 "Condition", "\(Identifier.random())", #""code":\#(hypertension)"#)
             try await doctor.wait(last.copy, for: "I10")
+        }
+
+        func motherMayAskToErase(_ written: Written) async throws -> Bool {
+            let record = try #require(Identifier(hex: written.record))
+            let request = ErasureContractCommand.request(
+                records: [record], ground: "unlawful", reason: "")
+            return (try? await mother.stamp("erasure", request.bytes)) != nil
         }
 
         func check(_ medicine: String) async throws -> TestReply {
@@ -202,13 +210,8 @@ struct ScreeningTests {
             let inbox = try await stage.mother.get("/api/v1/inbox").text
             #expect(inbox.contains(ordinary[0].record), "\(inbox)")
             #expect(hidden.filter { inbox.contains($0.0.record) }.map(\.1) == [])
-            for (written, mayAsk) in [(hidden[0].0, false), (ordinary[2], true)] {
-                let request = ErasureContractCommand.request(
-                    records: [try #require(Identifier(hex: written.record))], ground: "unlawful",
-                    reason: "checked")
-                let id = try? await stage.mother.stamp("erasure", request.bytes)
-                #expect((id != nil) == mayAsk, "\(written.name)")
-            }
+            #expect(try await !stage.motherMayAskToErase(hidden[0].0))
+            #expect(try await stage.motherMayAskToErase(ordinary[2]))
             let report = try await stage.check("fluconazole")
             #expect(
                 report.shows(
@@ -250,7 +253,8 @@ struct ScreeningTests {
                 try await member.put(
                     "Patient", "ada",
                     #","name":[{"family":"Quill","given":["Ada"]}],"birthDate":"1980-05-17","#
-                        + #""identifier":[{"system":"http://hl7.org/fhir/sid/us-ssn","value":"47"}]"#
+                        + #""identifier":[{"system":"http://hl7.org/fhir/sid/us-ssn","#
+                        + #""value":"47"}]"#
                 )
             }
             try await stage.share()
@@ -334,6 +338,20 @@ struct ScreeningTests {
                 Self.order + #","medicationCodeableConcept":{"text":"Truvada"}"#)
             try await stage.patient.consent(about: "ada", toAll: stage.clinic, label: "HIV")
             try await stage.doctor.wait(medicine.copy, for: "Truvada")
+
+            // The formulary labels a brand, unless the medicine has other uses too.
+            let index = stage.hospital.node.records.index
+            var copies: [String] = []
+            for (name, classes) in [("Amitriptyline", []), ("Zoloft 50 mg tablets", ["psy"])] {
+                let id = "m\(copies.count)"
+                let elements = Self.order + #","medicationCodeableConcept":{"text":"\#(name)"}"#
+                copies.append(try await stage.write("MedicationRequest", id, elements).copy)
+                let found = try index.found(type: "MedicationRequest", fhirID: id)
+                #expect(found?.data.sensitivity.codes == classes, "\(name)")
+            }
+            try await stage.patient.consent(about: "ada", toAll: stage.clinic, label: "PSY")
+            try await stage.doctor.wait(copies[1], for: "Zoloft")
+            #expect(try await stage.doctor.get(copies[0]).status == 404)
         }
     }
 }

@@ -20,7 +20,7 @@ extension DrugKnowledge {
         "breakthrough": 1...1, "combined": 1...1, "equivalent": 3...3,
         "high-risk": 1...1, "local": 1...1, "long-acting": 1...1, "source": 1...1,
         "condition": 1...3, "result": 4...4, "genotype": 4...4, "caution": 4...4, "supply": 2...2,
-        "sensitive": 1...1,
+        "sensitive": 1...2,
     ]
 
     init(file: [UInt8]) throws {
@@ -187,7 +187,7 @@ extension DrugKnowledge {
         case "combined": combined.formUnion(try declared(fields[0], as: [.medicine, .group]))
         case "long-acting": longActing.formUnion(try declared(fields[0], as: [.medicine, .group]))
         case "local": local.formUnion(try declared(fields[0], as: [.medicine, .group]))
-        case "sensitive": sensitive.formUnion(try declared(fields[0], as: [.medicine, .group]))
+        case "sensitive": try add(sensitive: fields)
         case "allergen": try declare(list, .allergen, [])
         case "unlisted": try declare(list, .unlisted, [])
         case "dose": try add(limit: fields)
@@ -264,7 +264,7 @@ extension DrugKnowledge {
         }
     }
 
-    private func declared(_ field: String, as kinds: [Name.Kind]) throws -> [String] {
+    func declared(_ field: String, as kinds: [Name.Kind]) throws -> [String] {
         try Self.list(field).map { written in
             guard let name = names[Self.key(Tokens(written).items)], kinds.contains(name.kind),
                 name.targets.count == 1

@@ -61,6 +61,8 @@ package struct DrugKnowledge: Sendable {
     var local: Set<String> = []
     /// Medicines and groups that reveal a sensitive condition.
     var sensitive: Set<String> = []
+    /// The sensitivity classes of those that are seldom taken for anything else.
+    var labels: [String: Set<String>] = [:]
     /// Beginnings and endings of names, such as `cef-` and `-cillin`.
     var stems: [(stem: String, group: String)] = []
     var crossReactions: [Rule] = []

@@ -8,6 +8,11 @@ final class FormularyFiles: Sendable {
 
     private let folder: String
     private let loaded = Mutex<(stamps: [Int], knowledge: DrugKnowledge)?>(nil)
+    /// By a medicine's name, for the files with these stamps. An import repeats few names, and an
+    /// unknown word is compared with every known one.
+    private let classes = Mutex<(stamps: [Int], known: [String: Set<String>])>(([], [:]))
+    /// Some 1 MB.
+    private static let classesMax = 10_000
 
     init(folder: String) { self.folder = folder }
 
@@ -32,6 +37,19 @@ final class FormularyFiles: Sendable {
             }
             loaded = (stamps, knowledge)
             return knowledge
+        }
+    }
+
+    /// The sensitivity classes with which the current formulary labels a medicine.
+    func classes(ofMedicine name: String) throws -> Set<String> {
+        let stamps = stamps
+        return try classes.withLock { cache in
+            if cache.stamps != stamps || cache.known.count > Self.classesMax {
+                cache = (stamps, [:])
+            }
+            let found = try cache.known[name] ?? current().classes(ofMedicine: name)
+            cache.known[name] = found
+            return found
         }
     }
 
