@@ -9,8 +9,9 @@ RUN make package CAIRN_MAINTAINER="Cairn <cairn@localhost>"
 
 FROM debian:bookworm-slim AS base
 # A new named volume takes the owner of the folder that it is mounted on.
+# The user has no home, so that a node keeps no passphrase in its volume or in the container.
 RUN groupadd --gid 10001 cairn \
-    && useradd --uid 10001 --gid 10001 --home-dir /var/lib/cairn --no-create-home cairn \
+    && useradd --uid 10001 --gid 10001 --home-dir /nonexistent --no-create-home cairn \
     && install -d -m 700 -o cairn -g cairn /var/lib/cairn /etc/cairn/etcd /run/invitations
 
 FROM base AS etcd
@@ -33,5 +34,6 @@ EXPOSE 8080 9443
 ENV CAIRN_SERVER=http://localhost:8080 CAIRN_WALLET=/var/lib/cairn/node/wallets/administrator.wallet
 # As PID 1 the node would ignore signals until it is ready.
 ENTRYPOINT ["tini", "--", "cairn"]
-# For `docker run -p 127.0.0.1:8080:8080`. Any other published address needs its own --public-url.
+# For a trial with `docker run -p 127.0.0.1:8080:8080`. Any other published address needs its own
+# --public-url, and a mounted passphrase in CAIRN_SECRETS_FROM; see docs/operations/node-keys.md.
 CMD ["serve", "--data=/var/lib/cairn/node", "--listen=0.0.0.0:8080", "--public-url=http://localhost:8080"]

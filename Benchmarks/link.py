@@ -56,6 +56,8 @@ class Site:
         return child.pid
 
     def serve(self, program: str, data: Path, *options: str) -> None:
+        # The passphrase of a node that listens beyond loopback goes with its data.
+        os.environ["XDG_CONFIG_HOME"] = str(data.parent / "config")
         pid = self.spawn(program, "serve", "--data", data, "--member", data.name,
                          "--listen", "127.0.0.1:8080", *options)
         self.node = Cairn(program, data, "http://127.0.0.1:8080", pid)

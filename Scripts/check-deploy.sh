@@ -51,7 +51,7 @@ for values in helm/founder.yaml helm/joiner.yaml; do
 done
 # Values with which a node would found a network by accident, lack its backup, or not start.
 for wrong in found=false invitationSecret=both etcd.endpoints=null etcd.tlsSecret= member= peerURL= \
-    etcd.user=alone publicURL= backup.keySecret= backup.claim= backup.s3=both; do
+    etcd.user=alone publicURL= backup.keySecret= backup.claim= backup.s3=both keysSecret=; do
     if helm template cairn helm/cairn --values helm/founder.yaml --set "$wrong" &>/dev/null; then
         echo "error: the chart accepts the founder's values with $wrong" >&2
         exit 1

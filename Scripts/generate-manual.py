@@ -37,6 +37,7 @@ ENVIRONMENT = {
 }
 FILES = {
     "/etc/cairn.json": "The settings of the Debian package's cairn.service.",
+    "~/.config/cairn": "The passphrases that nodes have made for their keys. XDG_CONFIG_HOME moves it.",
     "/var/lib/cairn": "The service's records, ledger and keys. Removing the package keeps them.",
 }
 EXIT_STATUS = {

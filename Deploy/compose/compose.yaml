@@ -3,8 +3,8 @@
 #   docker compose -f Deploy/compose/compose.yaml up --build
 #   docker compose -f Deploy/compose/compose.yaml exec clinic cairn head
 #
-# Not for real records: every container can read all of etcd's keys, and `admit` acts for two
-# members. docs/operations/consortium.md sets up separate machines.
+# Not for real records: the nodes' keys have no passphrase, every container can read all of etcd's
+# keys, and `admit` acts for two members. docs/operations/consortium.md sets up separate machines.
 name: cairn
 
 x-etcd: &etcd

@@ -2,6 +2,7 @@
 image: registry.example.org/cairn:latest
 member: Hospital
 found: true
+keysSecret: node-keys
 etcd:
   endpoints:
     - https://etcd1.example.org:2379

@@ -2,6 +2,7 @@
 image: registry.example.org/cairn:latest
 member: Pharmacy
 invitationSecret: invitation
+keysSecret: node-keys
 etcd:
   tlsSecret: etcd-client
   user: pharmacy

@@ -135,6 +135,8 @@ def start_pod(machine: Machine, example: str, link: Optional[str] = None) -> Con
     output(machine.volume("bin") / "cairn", "escrow", "offline-key", "create",
            "--out", certificates / f"{example}.safe", "--public", certificates / f"{example}.pub")
     secrets = {"etcd-password": {"password": "password"}, "backup-key": {"offline.pub": f"{example}.pub"}}
+    (certificates / "passphrase").write_text("five random words would do\n")
+    secrets["node-keys"] = {"passphrase": "passphrase"}
     for secret, kind, name in (("etcd-client", "client", example), ("records-tls", "server", host)):
         machine.issue(kind, name)
         secrets[secret] = {"ca.crt": "ca.pem", "tls.crt": f"{name}.pem", "tls.key": f"{name}.key"}
@@ -178,6 +180,7 @@ def chart(machine: Machine) -> None:
     assert any(machine.volume("joiner-journal").iterdir()), "extraArgs or extraVolumes had no effect"
     machine.eventually("the founder has a backup", lambda: any(machine.volume("founder-backup").glob("node/*")))
     for pod in (founder, joiner):
+        assert "a passphrase" in pod.cairn("secrets", "status", "--data", "/var/lib/cairn/node")
         assert pod.probes and all(pod.get(path, port=port) for path, port in pod.probes), pod.probes
         pod.stop()
 

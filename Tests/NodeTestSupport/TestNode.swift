@@ -72,7 +72,8 @@ final class TestNode: Sendable {
 
     /// The administrator's wallet.
     func wallet() throws -> Wallet {
-        try WalletFile.read(directory.administratorWallet).unlock(passphrase: nil)
+        try WalletFile.read(directory.administratorWallet)
+            .unlock(passphrase: nil, node: node.identity.keys)
     }
 }
 

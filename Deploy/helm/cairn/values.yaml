@@ -10,6 +10,11 @@ member: ""
 found: false
 invitationSecret: ""
 
+# Required for a new release: a Secret whose key `passphrase` encrypts the node's keys. The chart
+# generates none, because `helm uninstall` would delete it and keep the volume. Create it with:
+#   head -c 32 /dev/urandom | base64 | kubectl create secret generic NAME --from-file=passphrase=/dev/stdin
+keysSecret: ""
+
 etcd:
   # Client URLs. Required with `found`; otherwise they override those on the ledger.
   endpoints: []

@@ -1,4 +1,6 @@
+import FoundationEssentials
 import Identity
+import NodeSupport
 
 #if canImport(Glibc)
     import Glibc
@@ -15,8 +17,17 @@ package enum WalletOpening {
 
     static func open(_ path: String) throws -> Wallet {
         let file = try WalletFile.read(path)
+        if file.isBound { return try file.unlock(passphrase: nil, node: nodeKeys(around: path)) }
         guard file.isLocked else { return try file.unlock(passphrase: nil) }
         return try file.unlock(passphrase: try passphrase("passphrase of \(path): "))
+    }
+
+    /// The keys of the node in whose data directory a wallet lies; `nil` if it lies elsewhere.
+    private static func nodeKeys(around wallet: String) throws -> NodeKeys? {
+        let folder = URL(filePath: wallet).absoluteURL.resolvingSymlinksInPath()
+            .deletingLastPathComponent().deletingLastPathComponent()
+        let directory = DataDirectory.ofNode(folder.path)
+        return FileSystem.isAbsent(directory.nodeKeys) ? nil : try directory.openKeys().keys
     }
 
     /// Opens another person's wallet. If CAIRN_PASSPHRASE does not fit, prompts them for theirs.

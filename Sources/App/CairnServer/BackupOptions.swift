@@ -5,7 +5,7 @@ import CairnKit
 struct BackupOptions: ParsableArguments {
     @Option(help: "Back up continuously, encrypted, to a folder or s3://BUCKET/PREFIX.")
     var backupTo: String?
-    @Option(help: "The backup's public offline key. (default: a new one, in DIR/recovery.key)")
+    @Option(help: "The backup's public offline key. (default: that of the recovery sheet)")
     var backupKey: String?
     @Flag(help: "Acknowledge a write only once the backup has it.")
     var backupWait = false
@@ -31,13 +31,13 @@ struct BackupOptions: ParsableArguments {
 
     /// - Throws: `CommandFailure` with status 2.
     func plan(for directory: DataDirectory) async throws -> BackupPlan? {
-        guard let backupTo else {
+        guard let target = try backupTo ?? BackupChoice.folder(of: directory) else {
             if backupKey == nil, backupKeep == nil, !backupWait, !takeOver { return nil }
             throw CommandFailure.usage(
                 "backup options require a target", hint: "add --backup-to TARGET")
         }
         let plan = try BackupPlan(
-            target: backupTo, keyFile: backupKey, waits: backupWait, keepDays: backupKeep,
+            target: target, keyFile: backupKey, waits: backupWait, keepDays: backupKeep,
             takesOver: takeOver)
         try await plan.requireNoBackup(ofMissing: directory)
         return plan
@@ -57,7 +57,8 @@ extension CairnNode {
         }
         try FormerBackups.watch(at: self, besides: plan?.location)
         guard let plan else {
-            if FileSystem.exists(directory.backupPublicKey) {
+            BackupChoice.offer(at: self)
+            if FileSystem.exists(directory.backupTargets) {
                 logger.warning(
                     "started without --backup-to: the continuous backup gets no more writes")
             }
@@ -72,9 +73,6 @@ extension CairnNode {
             try close()
             try CommandFailure.telling { throw error }
         }
-        guard FileSystem.exists(directory.recoveryKey) else { return }
-        logger.warning(
-            "only this key opens the backup: move it to a safe place off this machine",
-            metadata: ["file": "\(directory.recoveryKey)"])
+        try BackupChoice.forget(in: directory, unless: plan.location)
     }
 }

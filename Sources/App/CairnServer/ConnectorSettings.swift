@@ -33,6 +33,11 @@ struct ConnectorSettings {
         for place in self.hl7.indices { self.hl7[place].reloaded = { hl7()[place] } }
     }
 
+    /// Where HL7 and DICOM listen.
+    var addresses: [ListenAddress?] {
+        [dicom?.address] + hl7.map { $0.listen.flatMap { ListenAddress("\($0.host):\($0.port)") } }
+    }
+
     /// Watches etcd's files too, which its clients read themselves.
     func enable(at node: CairnNode) throws {
         try certificates.load { [etcd = node.configuration.etcd] in

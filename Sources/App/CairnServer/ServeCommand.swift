@@ -23,6 +23,9 @@ package struct ServeCommand: AsyncParsableCommand {
             to stdout; logs go to stderr and DIR/log. On SIGINT or SIGTERM it finishes accepted \
             requests and stops.
 
+            Once others can reach the node, it encrypts its keys with the passphrase in \
+            --secrets-from, or with a random one that it keeps in ~/.config/cairn.
+
             With --join, the first start joins an existing network instead: the node sends a \
             join request with the invitation, waits for an administrator to admit the member, \
             and then follows the ledger. With --etcd, an etcd cluster orders the new network \
@@ -154,7 +157,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let importSources = try self.outside.importSources()
         let files = try ConnectorSettings(self, settings)
         let anchor = try anchor.plan()
-        let base = try await nodeConfiguration(settings, directory)
+        var base = try await nodeConfiguration(settings, directory)
         let coldLogs = try backup.coldLogs(of: directory)
         let backup = try await backup.plan(for: directory)
         try DataFolder.check(data)
@@ -163,9 +166,12 @@ package struct ServeCommand: AsyncParsableCommand {
         try await ServeCommand.requireFree(peers.listen, option: "--peer-listen")
         try await mllp.requireFree(files.hl7, settings.file)
         try await ServeCommand.requireFree(files.dicom?.address, option: "--dicom-listen")
+        let protection = try StartProtection(
+            directory, reach: .init(plan, others: [peers.listen] + files.addresses))
+        base.directory = protection.directory
         let hasJoined: Bool
         do {
-            let joining = joinRun(peers, directory)
+            let joining = joinRun(peers, protection.directory)
             if let leader { try joining.move(to: leader) }
             hasJoined = try await joining.run(link)
         } catch let error as NodeError {
@@ -178,11 +184,12 @@ package struct ServeCommand: AsyncParsableCommand {
             $0.listensToPeers = peers.listen != nil
             $0.hostedBytesMax = try hosting.bytes(isReached: peers.listen != nil)
         }
-        try directory.protectKeysIfAsked()
         node.consortium.peers.isLinkSlow = machine.slowLink
         let logger = ServeCommand.logger(node, settings.logLevel)
+        try protection.protectKeys(logger)
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
         try await node.protect(with: backup, logger)
+        try protection.prepareRecovery(of: node, logger)
         try files.enable(at: node)
         coldLogs?.enable(at: node)
         AccountsFeature.sendInvitations(of: node, through: files.mail)

@@ -122,6 +122,30 @@ package enum SecretFile {
         try syncFolder(of: path)
     }
 
+    /// Replaces a file, keeps its owner, and zeroes its old content.
+    static func replace(_ path: String, by bytes: [UInt8]) throws(KeyFileError) {
+        var failure: KeyFileError?
+        var before = stat()
+        let isKnown = stat(path, &before) == 0
+        wipe(path) {
+            do throws(KeyFileError) {
+                try write(bytes, to: path, overwrite: true)
+                // Root may do this for another user's node.
+                if isKnown { lchown(path, before.st_uid, before.st_gid) }
+            } catch { failure = error }
+        }
+        if let failure { throw failure }
+    }
+
+    /// Deletes a file, if there is one, and zeroes its content.
+    package static func destroy(_ path: String) throws(KeyFileError) {
+        var failure: KeyFileError?
+        wipe(path) {
+            if unlink(path) != 0, errno != ENOENT { failure = io(path, "could not be deleted") }
+        }
+        if let failure { throw failure }
+    }
+
     /// The suffix of temporary files, which a crash may leave behind.
     static let draftSuffix = ".tmp"
 

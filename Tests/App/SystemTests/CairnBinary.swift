@@ -98,9 +98,12 @@ final class ChildProcess: Sendable {
     private static func environment(adding more: [String: String]) -> [String: String] {
         ProcessInfo.processInfo.environment
             .filter { !$0.key.hasPrefix("CAIRN_") }
+            // A node that others can reach keeps its passphrase there, and by default in the home.
+            .merging(["XDG_CONFIG_HOME": NSTemporaryDirectory() + "/cairn-system-config"]) { $1 }
             .merging(more) { $1 }
     }
 
+    var arguments: [String] { process.arguments ?? [] }
     var isRunning: Bool { process.isRunning }
     var pid: Int32 { process.processIdentifier }
     var stdout: String { output.text("out") }

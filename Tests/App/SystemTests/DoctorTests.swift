@@ -49,6 +49,8 @@ import Testing
         let server = try await RunningServer.start(
             folder.path + "/data",
             environment: ["CAIRN_SECRETS_FROM": folder.path + "/secret", "CAIRN_PROTECT_KEYS": "1"])
+        #expect(try await checks(server)["keys"]?.status == .failed)
+        try await follow("keys", server, ["FILE": folder.path + "/sheet"])
         #expect(try await checks(server)["keys"]?.status == .passed)
         #expect(Doctor.sandbox(["Landlock"], data: server.data).status == .failed)
         #expect(Doctor.sandbox([], data: "/usr/share").status == .failed)
@@ -73,7 +75,9 @@ import Testing
     }
 
     @Test func eachCommandCompletesItsStep() async throws {
-        let server = try await RunningServer.start(folder.path + "/St Mary's data")
+        let secret = folder.path + "/secret"
+        let server = try await RunningServer.start(
+            folder.path + "/St Mary's data", arguments: ["--secrets-from", secret])
         let printed = try await server.run(["doctor"])
         #expect(printed.exit == 1, "\(printed)")
         for line in [
@@ -94,15 +98,21 @@ import Testing
         for (name, words) in [
             ("terminology", ["FILE": folder.path + "/codes.xml"]),
             ("patients", ["FILE": folder.path + "/patients.csv"]),
-            ("keys", ["--passphrase": "--passphrase --new-from \(folder.path)/secret"]),
         ] {
             try await follow(name, server, words)
             #expect(try await step(name, server).contains(">Done<"))
         }
+        try await follow("keys", server, ["--passphrase": "--passphrase --new-from \(secret)"])
+        try await follow("keys", server, ["FILE": "\(folder.path)/sheet --secrets-from \(secret)"])
+        #expect(try await step("keys", server).contains(">Done<"))
 
+        // The wallet opens only with these keys, so the token comes first.
+        let client = try await server.client()
         try FileManager.default.removeItem(atPath: server.data + "/keys/node.keys")
-        #expect(try await checks(server)["keys"]?.status == .unknown)
-        #expect(try await step("keys", server).contains("Could not check"))
+        let report = try await client.get("/api/v1/checks").body
+        let checks = try JSONDecoder().decode(CheckReport.self, from: report).checks
+        #expect(checks.first { $0.name == "keys" }?.status == .unknown)
+        #expect(try await client.get("/setup").text.contains("Could not check"))
     }
 
     private func backUp(_ server: RunningServer) async throws {

@@ -10,6 +10,8 @@ final class RunningServer: Sendable {
     let data: String
     let url: String
     private let child: ChildProcess
+    /// The `--secrets-from` of its start, which also opens the wallet.
+    private let secrets: String?
     /// A token is good for fifteen minutes, and each costs a process.
     private static let tokenSeconds = 300.0
     private let kept = Mutex<(client: HTTPClient, use: Deadline)?>(nil)
@@ -82,6 +84,7 @@ final class RunningServer: Sendable {
         self.data = data
         self.url = url
         self.child = child
+        secrets = child.arguments.drop { $0 != "--secrets-from" }.dropFirst().first
     }
 
     /// HOST:PORT.
@@ -94,6 +97,7 @@ final class RunningServer: Sendable {
     /// What commands need to find it. A test of HTTPS leaves its authority in the data directory.
     var environment: [String: String] {
         var all = ["CAIRN_SERVER": url, "CAIRN_WALLET": wallet]
+        all["CAIRN_SECRETS_FROM"] = secrets
         if url.hasPrefix("https:") { all["CAIRN_CA_FILE"] = data + "/ca.pem" }
         return all
     }

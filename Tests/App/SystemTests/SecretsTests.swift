@@ -201,10 +201,13 @@ struct SecretsTests {
                 ["serve", "--data", data, "--listen", "127.0.0.1:0", "--secrets-from", pin],
                 environment: token.environment), data: data)
         let writer = Writer("token", seed: 93)
-        try await writer.write(try await server.client(), limit: 5)
+        // The wallet needs the token too.
+        let bearer = try await token.run(["token"], environment: server.environment).stdout
+        let client = HTTPClient(url: server.url, token: bearer.trimmingCharacters(in: .newlines))
+        try await writer.write(client, limit: 5)
         expect(
             try await CairnBinary.run(["secrets", "rotate", "storage", "--data", data]), 0)
-        #expect(try await writer.acknowledged.problems(try await server.client()) == [])
+        #expect(try await writer.acknowledged.problems(client) == [])
         #expect(try await server.stop().exit == 0)
         try token.remove()
         expect(try await serve(), 2, "the token cairn was not found", "hint: ")
@@ -239,8 +242,11 @@ private struct SoftToken {
         try #require(made.exit == 0, "\(made)")
     }
 
-    func run(_ arguments: [String]) async throws -> CommandResult {
-        try await CairnBinary.run(arguments, environment: environment, timeoutSeconds: 30)
+    func run(_ arguments: [String], environment more: [String: String] = [:]) async throws
+        -> CommandResult
+    {
+        try await CairnBinary.run(
+            arguments, environment: environment.merging(more) { $1 }, timeoutSeconds: 30)
     }
 
     /// Pulls it out.

@@ -184,6 +184,20 @@ struct SecretsTests {
         #expect(isRunning)
         try await wait { try !node.directory.keysFile.isHandedOver() }
         try await replace(.storage, in: node)
+        // The wallet and the recovery sheet outlast a rotation, and neither is open in the folder.
+        let wallet = try WalletFile.read(node.directory.administratorWallet)
+        #expect(throws: KeyFileError.self) { try wallet.unlock(passphrase: nil) }
+        #expect(throws: KeyFileError.self) { try wallet.unlock(passphrase: nil, node: .generate()) }
+        #expect(try node.wallet().person == wallet.person)
+        let sheet = try #require(
+            try RecoverySheet(node.directory).unsavedKey(node.node.identity.keys))
+        try sheet.write(to: folder.path + "/sheet")
+        let recovered = try node.directory.keysFile.open(.file(folder.path + "/sheet"))
+        #expect(recovered.keys.rendered == node.node.identity.keys.rendered)
+        try OfflineKey.generate().write(to: folder.path + "/other")
+        #expect(throws: KeyFileError.self) {
+            try node.directory.keysFile.open(.file(folder.path + "/other"))
+        }
         try await node.stop()
         await #expect(throws: KeyFileError.self) { try await TestNode(folder.path) }
         await #expect(throws: KeyFileError.self) { try await DataVerifier(node.directory).run() }

@@ -16,6 +16,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if and .Values.found (not .Values.etcd.endpoints) }}
 {{- fail "found needs etcd.endpoints, a list of etcd's client URLs" }}
 {{- end }}
+{{- if and .Release.IsInstall (not .Values.keysSecret) }}
+{{- fail "keysSecret is missing; expected the name of a Secret with the key passphrase" }}
+{{- end }}
 {{- $settings := dict
   "member" (required "member is missing; expected the member's name" .Values.member)
   "listen" "0.0.0.0:8080"

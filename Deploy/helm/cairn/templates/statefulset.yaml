@@ -50,6 +50,9 @@ spec:
               valueFrom:
                 secretKeyRef: {name: {{ quote . }}, key: link}
             {{- end }}
+            {{- if .Values.keysSecret }}
+            - {name: CAIRN_SECRETS_FROM, value: /etc/cairn/keys/passphrase}
+            {{- end }}
             {{- if .Values.tlsSecret }}
             # For `kubectl exec`: the certificate does not name localhost.
             - name: CAIRN_SERVER
@@ -88,6 +91,9 @@ spec:
             - {name: settings, mountPath: /etc/cairn/settings, readOnly: true}
             - {name: etcd, mountPath: /etc/cairn/etcd, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- if .Values.keysSecret }}
+            - {name: keys, mountPath: /etc/cairn/keys, readOnly: true}
+            {{- end }}
             {{- if .Values.tlsSecret }}
             - {name: tls, mountPath: /etc/cairn/tls, readOnly: true}
             {{- end }}
@@ -112,7 +118,7 @@ spec:
             defaultMode: 0440
         - name: tmp
           emptyDir: {}
-        {{- range $name, $secret := dict "tls" .Values.tlsSecret "account" .Values.etcd.passwordSecret "backup-key" .Values.backup.keySecret }}
+        {{- range $name, $secret := dict "keys" .Values.keysSecret "tls" .Values.tlsSecret "account" .Values.etcd.passwordSecret "backup-key" .Values.backup.keySecret }}
         {{- if $secret }}
         - name: {{ $name }}
           secret: {secretName: {{ quote $secret }}, defaultMode: 0440}

@@ -46,6 +46,7 @@ struct ReplicaDraft {
             }
             try requireSharedStorage()
             try draft.keysFile.create(keys, protectedLike: identity.opened)
+            try draft.noteSecretFile(source.secretFile)
             try AddedNode(
                 description: description, firstNode: identity.firstNode,
                 authority: identity.authority

@@ -12,7 +12,8 @@ struct SecretsCommand: ParsableCommand {
         discussion: "Run this on the node's machine, as the node's user.", examples: "status",
         "protect --passphrase", "rotate storage",
         subcommands: [
-            SecretsStatusCommand.self, SecretsProtectCommand.self, SecretsRotateCommand.self,
+            SecretsStatusCommand.self, SecretsProtectCommand.self, SecretsSheetCommand.self,
+            SecretsRotateCommand.self,
         ])
 
     /// Refuses a folder without a node's keys.

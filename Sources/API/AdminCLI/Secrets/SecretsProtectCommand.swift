@@ -12,9 +12,10 @@ struct SecretsProtectCommand: AsyncParsableCommand {
             """,
         discussion: """
             The node then needs the passphrase, or the token and its PIN, at every start. Run the \
-            command again to change the passphrase or token; the old one stops working. If the \
-            passphrase or token is lost, the keys can only be recovered from a backup, which has \
-            its own passphrase, so make one first. See docs/operations/node-keys.md.
+            command again to change the passphrase or token; the old one stops working. The \
+            first administrator's wallet is encrypted with the keys. If the passphrase or token \
+            is lost, give the recovery sheet to --secrets-from, so save it now with `cairn \
+            secrets sheet`. See docs/operations/node-keys.md.
 
 
             """,
@@ -38,7 +39,7 @@ struct SecretsProtectCommand: AsyncParsableCommand {
 
     @Option(help: "With --pkcs11: the token's label, if there are several tokens.")
     var label: String?
-    @Flag(help: "Rely on file permissions only, as a new node does; the node can start unattended.")
+    @Flag(help: "Rely on file permissions only, as a node on localhost does.")
     var plain = false
     @Option(help: "A file with the new passphrase or the token's PIN; may be /dev/fd/N.")
     var newFrom: String?
@@ -76,6 +77,9 @@ struct SecretsProtectCommand: AsyncParsableCommand {
             isRunning = try directory.protectKeys(as: protection, new: new)
         } catch let error as NodeError {
             throw CommandFailure.usage(error.message, hint: error.hint ?? "")
+        }
+        if !plain, !output.json, RecoverySheet(directory).isUnsaved {
+            Output.error("Save the recovery sheet now, under Setup or with cairn secrets sheet.\n")
         }
         if isRunning { try await SecretsProtectCommand.wait(directory) }
         output.tell(

@@ -23,7 +23,7 @@ struct WalletListCommand: ParsableCommand {
                 let file = try WalletFile.read(path)
                 wallets.append(WalletPrinting.json(file, path: path))
                 if !output.json {
-                    let lock = file.isLocked ? "  locked" : ""
+                    let lock = file.isLocked || file.isBound ? "  locked" : ""
                     Output.line("\(path)  \(file.person)  \(file.label)\(lock)")
                 }
             } catch {

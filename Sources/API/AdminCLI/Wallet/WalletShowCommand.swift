@@ -29,7 +29,8 @@ enum WalletPrinting {
         Output.line("person \(file.person)")
         if let member = file.member { Output.line("member \(member)") }
         if let server = file.server { Output.line("server \(server)") }
-        Output.line("locked \(file.isLocked ? "with a passphrase" : "no")")
+        let lock = file.isLocked ? "with a passphrase" : "no"
+        Output.line("locked \(file.isBound ? "with its node's keys" : lock)")
         for key in file.publicKeys {
             Output.line("key \(KeyText.text(key)) \(key.id)")
             if let did = KeyText.did(key) { Output.line("did \(did)") }
@@ -45,7 +46,7 @@ enum WalletPrinting {
         return .report([
             "file": path, "label": file.label, "network": file.network.description,
             "person": file.person.description, "member": file.member?.description,
-            "server": file.server, "locked": file.isLocked, "keys": keys,
+            "server": file.server, "locked": file.isLocked || file.isBound, "keys": keys,
         ])
     }
 }

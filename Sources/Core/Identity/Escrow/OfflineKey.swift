@@ -29,15 +29,36 @@ package struct OfflineKey: Sendable {
     ///
     /// - Throws: ``KeyFileError``: `exists`, `io`.
     package func write(to path: String) throws(KeyFileError) {
-        let line = OfflineKeyLine.line([UInt8](key.seedRepresentation))
-        try SecretFile.write(OfflineKey.format.render([line]), to: path, overwrite: false)
+        try SecretFile.write(bytes, to: path, overwrite: false)
+    }
+
+    /// The file's text.
+    package var bytes: [UInt8] {
+        OfflineKey.format.render([OfflineKeyLine.line([UInt8](key.seedRepresentation))])
+    }
+
+    /// Writes it so that only a node's keys open it.
+    package func write(to path: String, boundTo node: NodeKeys) throws {
+        try SecretFile.write(
+            node.bind(bytes, context: OfflineKey.format.kind), to: path, overwrite: true)
+    }
+
+    /// Reads what `write(to:boundTo:)` wrote.
+    package static func read(_ path: String, boundTo node: NodeKeys) throws -> OfflineKey {
+        guard let bytes = node.unbind(try SecretFile.read(path), context: format.kind) else {
+            throw format.damaged(path)
+        }
+        return try parse(bytes, path: path)
     }
 
     /// Reads it back, perhaps typed from paper.
     ///
     /// - Throws: ``KeyFileError`` that names the file.
     package static func read(_ path: String) throws(KeyFileError) -> OfflineKey {
-        let bytes = try SecretFile.read(path)
+        try parse(try SecretFile.read(path), path: path)
+    }
+
+    static func parse(_ bytes: [UInt8], path: String) throws(KeyFileError) -> OfflineKey {
         guard
             let seed = OfflineKeyLine.value(try format.parse(bytes, path: path)), seed.count == 32,
             let key = try? XWingMLKEM768X25519.PrivateKey(seedRepresentation: seed, publicKey: nil)

@@ -51,7 +51,7 @@ enum RootGuard: Equatable {
             guard let root = try? box.open(passphrase: passphrase, context: context) else {
                 throw KeyFileError(
                     .wrongPassphrase, path: path, "cannot be decrypted with this passphrase",
-                    hint: "try again; if it is lost, restore a backup, which has its own passphrase"
+                    hint: "try again; if it is lost, give the recovery sheet to --secrets-from"
                 )
             }
             return SymmetricKey(data: root)

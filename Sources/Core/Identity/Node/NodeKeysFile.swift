@@ -57,7 +57,9 @@ package struct NodeKeysFile: Sendable {
             return Opened(keys: try NodeKeys(bytes: bytes, path: path), root: nil)
         }
         let sealed = try SealedKeys(bytes, path: path)
-        let root = try sealed.guarding.open(secrets, path: path)
+        let root =
+            try secrets.recoveryKey().map { try recoveredRoot(of: sealed, with: $0) }
+            ?? sealed.guarding.open(secrets, path: path)
         guard let keys = try sealed.open(root, path: path) else {
             throw SealedKeys.format.damaged(path)
         }
@@ -71,21 +73,35 @@ package struct NodeKeysFile: Sendable {
     ///   - new: the new passphrase, or the token's PIN.
     ///   - isRunning: whether a running node uses the keys. If so, the new root secret is handed
     ///     over to it, so that it continues without a prompt.
+    /// - Returns: what the file now holds.
+    @discardableResult
     package func protect(
         as protection: KeyProtection, _ secrets: SecretSource, new: SecretSource, isRunning: Bool
-    ) throws {
+    ) throws -> Opened {
         // Prompt before taking the lock, so that others do not wait for the input.
         _ = try open(secrets)
         let root = SymmetricKey(size: .bits256)
         let guarding = try RootGuard.seal(
             root.withUnsafeBytes { [UInt8]($0) }, as: protection, new, path: path)
-        try locked {
+        return try locked {
             let keys = try open(secrets).keys
             let sealed = try guarding.map {
                 try SealedKeys(keys, root: root, $0, handedTo: isRunning ? keys.storageRoot : nil)
             }
             try replace(by: sealed?.rendered ?? keys.rendered)
+            return Opened(keys: keys, root: guarding.map { Root(key: root, guarding: $0) })
         }
+    }
+
+    /// Writes a new node's keys, which reach the disk only under this protection.
+    package func create(
+        _ keys: NodeKeys, as protection: KeyProtection, _ secrets: SecretSource
+    ) throws {
+        let root = SymmetricKey(size: .bits256)
+        let guarding = try RootGuard.seal(
+            root.withUnsafeBytes { [UInt8]($0) }, as: protection, secrets, path: path)
+        let sealed = try guarding.map { try SealedKeys(keys, root: root, $0, handedTo: nil) }
+        try SecretFile.write(sealed?.rendered ?? keys.rendered, to: path, overwrite: true)
     }
 
     /// Whether the file holds a new root secret for the running node to pick up.
@@ -148,17 +164,7 @@ package struct NodeKeysFile: Sendable {
         where draft.hasPrefix("\(name).") && draft.hasSuffix(SecretFile.draftSuffix) {
             SecretFile.wipe("\(folder)/\(draft)") { unlink("\(folder)/\(draft)") }
         }
-        var failure: KeyFileError?
-        var before = stat()
-        let isKnown = stat(path, &before) == 0
-        SecretFile.wipe(path) {
-            do throws(KeyFileError) {
-                try SecretFile.write(bytes, to: path, overwrite: true)
-                // Root may do this for another user's node.
-                if isKnown { lchown(path, before.st_uid, before.st_gid) }
-            } catch { failure = error }
-        }
-        if let failure { throw failure }
+        try SecretFile.replace(path, by: bytes)
     }
 
     /// Runs `body` under an exclusive cross-process lock on the file's folder.

@@ -5,27 +5,24 @@
 #else
     import Darwin
 #endif
+import LedgerCore
 import Synchronization
 
 /// Where the passphrase of a node's keys, or the PIN of their token, comes from. It is asked for
-/// once, and only where one is needed.
+/// once, and only where one is needed. A file may hold the node's recovery key instead.
 package final class SecretSource: Sendable {
-    /// Identifies the secret file's current version, so that a rejected PIN is not retried until it
-    /// changes. `nil` if the secret is not from a regular file.
-    let state: @Sendable () -> String?
+    /// The file or pipe; `nil` for a prompt.
+    package let path: String?
     private let ask: @Sendable (_ prompt: String) throws -> String
     private let answer = Mutex<String?>(nil)
 
-    private init(
-        state: @escaping @Sendable () -> String?,
-        _ ask: @escaping @Sendable (_ prompt: String) throws -> String
-    ) {
-        self.state = state
+    private init(path: String?, _ ask: @escaping @Sendable (_ prompt: String) throws -> String) {
+        self.path = path
         self.ask = ask
     }
 
     /// A source that always fails, for when prompting is impossible.
-    package static let none = SecretSource(state: { nil }) { _ in
+    package static let none = SecretSource(path: nil) { _ in
         throw KeyFileError(
             .passphraseNeeded, path: "-", "cannot prompt for a passphrase or PIN",
             hint: "specify a file that contains it")
@@ -34,12 +31,14 @@ package final class SecretSource: Sendable {
     /// A source that prompts, for example on the terminal.
     package static func asking(
         _ ask: @escaping @Sendable (_ prompt: String) throws -> String
-    ) -> SecretSource { SecretSource(state: { nil }, ask) }
+    ) -> SecretSource { SecretSource(path: nil, ask) }
 
     /// The first line of a file that is not open to everybody, or of a pipe such as /dev/fd/3.
     package static func file(_ path: String) -> SecretSource {
-        SecretSource(state: { SecretSource.state(of: path) }) { _ in
-            let text = String(validating: try SecretSource.read(path), as: UTF8.self)
+        SecretSource(path: path) { _ in
+            let bytes = try SecretSource.read(path)
+            let text = String(validating: bytes, as: UTF8.self)
+            if let text, OfflineKey.format.isKind(of: bytes) { return text }
             let line = text.map { String($0.prefix { !$0.isNewline }) } ?? ""
             guard (1...PassphraseBox.passphraseBytesMax).contains(line.utf8.count) else {
                 throw KeyFileError(
@@ -50,7 +49,36 @@ package final class SecretSource: Sendable {
         }
     }
 
+    /// A random 256-bit passphrase, which is written to a new file when it is first needed.
+    package static func generated(at path: String) -> SecretSource {
+        SecretSource(path: path) { _ in
+            let secret = Base64.encodeURL((0..<32).map { _ in UInt8.random(in: .min ... .max) })
+            try SecretFile.write(Array("\(secret)\n".utf8), to: path, overwrite: false)
+            return secret
+        }
+    }
+
+    /// Identifies the secret file's current version, so that a rejected PIN is not retried until it
+    /// changes. `nil` if the secret is not from a regular file.
+    func state() -> String? { path.flatMap(SecretSource.state(of:)) }
+
+    /// The recovery key, if the source is a file that holds one.
+    func recoveryKey() throws -> OfflineKey? {
+        guard let path else { return nil }
+        let bytes = Array(try text("").utf8)
+        return OfflineKey.format.isKind(of: bytes) ? try OfflineKey.parse(bytes, path: path) : nil
+    }
+
     func secret(_ prompt: String) throws -> String {
+        guard try recoveryKey() == nil else {
+            throw KeyFileError(
+                .wrongKind, path: path ?? "-", "is a recovery key, and cannot be a new passphrase",
+                hint: "keep it away from this machine, and specify a file with a passphrase")
+        }
+        return try text(prompt)
+    }
+
+    private func text(_ prompt: String) throws -> String {
         try answer.withLock { answer in
             if let answer { return answer }
             let asked = try ask(prompt)

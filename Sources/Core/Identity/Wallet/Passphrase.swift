@@ -13,7 +13,7 @@ package struct PassphraseCost: Hashable, Sendable {
 
     /// N = 2^17, r = 8, p = 1: 128 MiB, 0.2 to 0.4 s on a laptop of 2024 (OWASP's choice).
     package static let standard = PassphraseCost(uncheckedCostLog2: 17)
-    /// N = 2^10: too weak for anything but tests.
+    /// N = 2^10: only for random secrets, which nobody can guess, and for tests.
     package static let minimum = PassphraseCost(uncheckedCostLog2: costLog2Range.lowerBound)
 
     /// Below, guessing is cheap. Above, a file from elsewhere could take 1 GiB and seconds.

@@ -60,6 +60,12 @@ extension WalletFile {
             }
             return .plain(bytes)
         }
+        if lines.count == 1, lines[0].name == "bound" {
+            guard let bytes = Base64.decodeURL(lines[0].value),
+                bytes.count == size + PassphraseBox.overheadSize
+            else { return nil }
+            return .bound(bytes)
+        }
         guard lines.count == 2, lines[0].name == "scrypt", lines[1].name == "sealed" else {
             return nil
         }

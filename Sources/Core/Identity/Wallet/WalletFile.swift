@@ -13,12 +13,13 @@ package import LedgerCore
 /// key ed25519 <public key, base64url>        1 to 16, the first is the default
 /// secret <32 bytes a key, base64url>         without a passphrase, or else:
 /// scrypt 17 8 1 <salt, base64url>
-/// sealed <nonce, ciphertext, tag, base64url>
+/// sealed <nonce, ciphertext, tag, base64url>  or else, under the keys of its node:
+/// bound <nonce, ciphertext, tag, base64url>
 /// digest <SHA-256 of all lines above, hex>
 /// -----END CAIRN WALLET-----
 /// ```
 ///
-/// The sealed part is AES-256-GCM, bound to every line above it.
+/// An encrypted part is AES-256-GCM, and authenticates every line above it.
 package struct WalletFile: Sendable {
     package let network: Digest
     package let person: Identifier
@@ -34,6 +35,7 @@ package struct WalletFile: Sendable {
     enum Secrets: Equatable, Sendable {
         case plain([UInt8])
         case locked(PassphraseBox)
+        case bound([UInt8])
     }
 
     static let format = KeyText(kind: "CAIRN WALLET", noun: "wallet", version: 1)
@@ -41,8 +43,16 @@ package struct WalletFile: Sendable {
     /// Whether a passphrase is needed to unlock it.
     package var isLocked: Bool {
         switch secrets {
-        case .plain: false
+        case .plain, .bound: false
         case .locked: true
+        }
+    }
+
+    /// Whether it opens only with the keys of the node in whose data directory it was made.
+    package var isBound: Bool {
+        switch secrets {
+        case .plain, .locked: false
+        case .bound: true
         }
     }
 
@@ -56,12 +66,22 @@ package struct WalletFile: Sendable {
 
     /// The wallet with its keys.
     ///
+    /// - Parameter node: the keys that open a bound wallet.
     /// - Throws: ``KeyFileError``: `passphraseNeeded`, `wrongPassphrase` (also for a locked file
     ///   that someone altered on purpose: the two cannot be told apart) or `damaged`.
-    package func unlock(passphrase: String?) throws(KeyFileError) -> Wallet {
+    package func unlock(passphrase: String?, node: NodeKeys? = nil) throws(KeyFileError) -> Wallet {
         let bytes: [UInt8]
         switch secrets {
         case .plain(let plain): bytes = plain
+        case .bound(let bound):
+            let context = WalletFile.format.unsealed(publicLines)
+            guard let opened = node?.unbind(bound, context: context) else {
+                throw KeyFileError(
+                    .passphraseNeeded, path: path, "is encrypted with its node's keys",
+                    hint: "use it with the cairn command, in that node's data directory; for "
+                        + "other places, enrol a wallet from cairn wallet new")
+            }
+            bytes = opened
         case .locked(let box):
             guard let passphrase else {
                 throw KeyFileError(
@@ -115,6 +135,9 @@ package struct WalletFile: Sendable {
         case .plain(let bytes):
             let line = KeyText.Line(name: "secret", value: Base64.encodeURL(bytes))
             return WalletFile.format.render(publicLines + [line])
+        case .bound(let bytes):
+            let line = KeyText.Line(name: "bound", value: Base64.encodeURL(bytes))
+            return WalletFile.format.render(publicLines + [line])
         case .locked(let box):
             let cost = WalletFile.costLine(box.cost, box.salt)
             let line = KeyText.Line(name: "sealed", value: Base64.encodeURL(box.sealed))
@@ -147,6 +170,15 @@ extension Wallet {
     ) throws(KeyFileError) {
         let file = try file(path: path, passphrase: passphrase, cost: cost)
         try SecretFile.write(file.rendered, to: path, overwrite: overwrite)
+    }
+
+    /// Writes the wallet so that only a node's keys open it, and zeroes any file that it replaces.
+    package func write(to path: String, boundTo node: NodeKeys) throws {
+        let lines = WalletFile(wallet: self, path: path, secrets: .plain([])).publicLines
+        let bound = try node.bind(
+            keys.flatMap(\.secret), context: WalletFile.format.unsealed(lines))
+        let file = WalletFile(wallet: self, path: path, secrets: .bound(bound))
+        try SecretFile.replace(path, by: file.rendered)
     }
 
     /// The file that `write` writes.

@@ -65,6 +65,14 @@ package enum SetupFeature: EndpointProvider, NodeFeature, StoreOwner {
             "/setup/introduction", name: "nameFounder", permission: administrators,
             summary: "Writes the first administrator's Practitioner."
         ) { try await SetupPages($0).introduce() }
+        + Endpoint.form(
+            "/setup/recovery", name: "saveRecoverySheet", permission: administrators, traits: [],
+            summary: "Shows the recovery sheet to the first administrator, until it is saved."
+        ) { try await RecoveryPages($0).sheet() }
+        + Endpoint.form(
+            "/setup/backup", name: "chooseBackup", permission: administrators, traits: [],
+            summary: "Starts a continuous backup in a folder that the first administrator names."
+        ) { try await RecoveryPages($0).backup() }
 }
 
 extension SetupFeature: PageContributor {
@@ -78,24 +86,10 @@ extension SetupFeature: PageContributor {
             ? [PageLink("Node checks", "/setup/checks", .administration)] : []
     }
 
-    /// Points to the checklist until a backup was made. The checks themselves are not run here,
-    /// because a network mount that hangs must not hold up the home page.
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
         -> PageSection?
     {
-        let node = handlers.node
-        guard case .home = slot, let caller = call.caller, caller.holds(.administrator),
-            caller.member == node.identity.member, !node.identity.genesis.body.parameters.sample,
-            node.engine.departure == nil,
-            FileSystem.isAbsent(node.configuration.directory.backups)
-                && node.services.all(ContinuousBackup.self).isEmpty
-                || FileSystem.exists(node.configuration.directory.recoveryKey)
-        else { return nil }
-        return { html in
-            html.section("Finish setting up", id: "setup") { html in
-                html.element("p", "The checklist shows what this node still needs.")
-                html.buttonRow("Open the checklist", "/setup", isPrimary: true)
-            }
-        }
+        guard case .home = slot, let caller = call.caller else { return nil }
+        return SetupNotice.section(for: caller, handlers)
     }
 }

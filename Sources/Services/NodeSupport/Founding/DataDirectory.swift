@@ -9,6 +9,8 @@ package struct DataDirectory: Sendable {
     package let path: String
     /// Unlocks the node's keys, if they are protected by a passphrase or a token.
     package var secrets = SecretSource.none
+    /// How a new member's keys are protected, with `secrets`.
+    package var newKeysProtection = KeyProtection.file
 
     package init(_ path: String) {
         var path = path

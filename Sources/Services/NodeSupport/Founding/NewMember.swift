@@ -41,7 +41,18 @@ package struct NewMember {
         let wallet = try Wallet(
             network: network, person: person, member: member, label: "administrator", server: nil,
             keys: [walletKey])
-        try keys.write(to: directory.nodeKeys, overwrite: true)
-        try wallet.write(to: directory.administratorWallet, passphrase: passphrase, overwrite: true)
+        let isProtected = directory.newKeysProtection != .file
+        try directory.keysFile.create(keys, as: directory.newKeysProtection, directory.secrets)
+        if isProtected {
+            try directory.noteSecretFile(directory.secrets.path)
+        } else {
+            try directory.deferProtection()
+        }
+        let path = directory.administratorWallet
+        if isProtected, passphrase == nil {
+            try wallet.write(to: path, boundTo: keys)
+        } else {
+            try wallet.write(to: path, passphrase: passphrase, overwrite: true)
+        }
     }
 }

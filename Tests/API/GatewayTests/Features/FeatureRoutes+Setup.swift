@@ -6,12 +6,15 @@ extension FeatureRoutes {
             ("GET /setup/introduction", "a"), ("POST /setup/introduction", "a"),
             ("GET /setup/sensitive", "ao"), ("POST /setup/sensitive", "ao"),
             ("GET /setup/sign-in", "a"), ("POST /setup/sign-in", "a"),
+            ("GET /setup/recovery", "a"), ("POST /setup/recovery", "a"),
+            ("GET /setup/backup", "a"), ("POST /setup/backup", "a"),
         ],
         // They read no patient's record. The checklist says only whether there is any.
         apart: [
             "checks", "checklist", "checksPage", "nameMember", "nameMemberSubmit", "nameFounder",
             "nameFounderSubmit", "chooseReaders", "chooseReadersSubmit", "chooseSignIn",
-            "chooseSignInSubmit",
+            "chooseSignInSubmit", "saveRecoverySheet", "saveRecoverySheetSubmit", "chooseBackup",
+            "chooseBackupSubmit",
         ])
 }
 

@@ -122,7 +122,7 @@ package struct BackupWriter: Sendable {
     /// Files that hold secrets, or say who this node is.
     static let keyFiles = [
         "keys/membership", "keys/knock", "keys/invitations", "keys/escrow.plan", "keys/added",
-        "keys/backup.pub",
+        "keys/backup.pub", "keys/backup.folder", "keys/recovery.bound",
     ]
 
     /// Writes the file of sealed keys; gives the number of the keystore's rows in it.

@@ -89,6 +89,7 @@ package struct RestoreDraft {
             try FileSystem.writePrivate(Array("\(point.timeMs)\n".utf8), to: ledger.restored)
         }
         try FileSystem.writePrivate(canonicalJSON(point), to: RestorePoint.path(in: directory))
+        try directory.deferProtection()
         if mode.isDrill { try FileSystem.writePrivate([], to: directory.drill) }
         try FileSystem.syncFolders(directory.path)
         if isWithin { try moveUp() } else { try Self.move(directory.path, to: final.path) }

@@ -145,6 +145,9 @@ struct GuestAddCommand: AsyncParsableCommand {
             draft.data, url: url, invitation: invitation, member: member,
             jurisdiction: settings["jurisdiction"]?.string ?? "", passphrase: nil,
             nowMs: WallClock.nowMs())
+        // It is part of the host's data directory, so the host's passphrase protects it.
+        try draft.data.noteSecretFile(host.secretFile)
+        if draft.data.secretFile == nil { try FileSystem.remove(draft.data.protectionDeferred) }
         try FileSystem.syncFolders(draft.path)
         guard rename(draft.path, guest.path) == 0 else {
             throw FileStream.failure("cannot write", guest.path)

@@ -14,8 +14,11 @@ struct Guest: Sendable {
 
     var data: DataDirectory { DataDirectory(path + "/data") }
     var configuration: String { path + "/config.json" }
-    /// The passphrase or PIN of its node keys, if they have one.
-    var passphrase: String { path + "/passphrase" }
+    /// The passphrase or PIN of its node keys, if they have one: its own, or else the host's.
+    var passphrase: String {
+        let own = path + "/passphrase"
+        return FileSystem.exists(own) ? own : data.secretFile ?? own
+    }
     /// What its process printed last.
     var output: String { path + "/output" }
     /// A marker file.

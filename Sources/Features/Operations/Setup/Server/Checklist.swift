@@ -1,3 +1,4 @@
+import Backup
 import CairnKit
 import Terminology
 
@@ -24,6 +25,10 @@ struct Checklist: RouteHandler {
             await Check.run("backup", doctor.backup)
         }
         let named = await Check.run("introduction", introduction)
+        let sheet =
+            RecoverySheet(node.configuration.directory).isUnsaved
+            ? (label: "Save the recovery sheet", path: "/setup/recovery") : nil
+        let canChoose = services.all(BackupChoice.self).first?.isOpen == true
         let first = await [
             Step(title: "Turn on HTTPS", check: .run("tls", doctor.tls)),
             Step(
@@ -35,7 +40,10 @@ struct Checklist: RouteHandler {
             Step(
                 title: "Add your own name", check: named,
                 link: named.status == .failed ? ("Add your name", "/setup/introduction") : nil),
-            Step(title: "Protect the keys", check: .run("keys", doctor.keys)),
+            Step(title: "Protect the keys", check: .run("keys", doctor.keys), link: sheet),
+            Step(
+                title: "Set up a backup", check: backup,
+                link: canChoose ? ("Choose a folder", "/setup/backup") : sheet),
             Step(
                 title: "Invite staff", check: .run("staff") { try staff(kind) },
                 link: ("Invite a colleague", "/people/new")),
@@ -48,10 +56,9 @@ struct Checklist: RouteHandler {
         ]
         let canInvite = await handlers.configuration.peerURL() != nil
         return try await first + work(of: kind) + [
-            Step(title: "Set up a backup", check: backup),
             Step(
                 title: "Join or invite a member", check: .run("members") { try members(canInvite) },
-                link: canInvite ? ("Invite a member", "/members/invite") : nil, isOptional: true),
+                link: canInvite ? ("Invite a member", "/members/invite") : nil, isOptional: true)
         ]
     }
 
@@ -256,7 +263,7 @@ struct Checklist: RouteHandler {
             return Check(
                 .failed, "Your colleagues cannot restore your access." + trustees,
                 remedy: "Appoint a second administrator and one more colleague, who count after "
-                    + "three days. Until then, keep your wallet file safe: it logs you in.")
+                    + "three days. Until then, the wallet on the node's machine logs you in.")
         }
         return Check(.passed, "Two colleagues can restore your access on the same day." + trustees)
     }

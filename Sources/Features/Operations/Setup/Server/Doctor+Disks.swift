@@ -43,8 +43,8 @@ extension Doctor {
             ?? Check(
                 .failed, "This node is not being backed up.",
                 remedy:
-                    "Restart it with a folder on another machine, or an s3:// URL, keeping "
-                    + "your other options.",
+                    "Choose a folder under Setup before the first patient. Or restart the node "
+                    + "with a folder or an s3:// URL, keeping your other options.",
                 command: commands.local("serve --backup-to TARGET"))
     }
 
@@ -65,16 +65,8 @@ extension Doctor {
                 .failed, "The backup in \(location.name) is not current: \(problem).",
                 remedy: "The node keeps trying. See docs/operations/backup.md.")
         }
-        guard FileSystem.isAbsent(directory.recoveryKey) else {
-            let target = Machine.resolved(location.name) ?? "TARGET"
-            return Check(
-                .failed, "\(state), but its only key would be lost with this machine.",
-                remedy:
-                    "Copy \(directory.recoveryKey) to a safe place, test the copy, and "
-                    + "delete the file here.",
-                command: commands.local(
-                    "backup verify --from \(commands.quoted(target)) --offline-key COPY"
-                ))
+        guard !RecoverySheet(directory).isUnsaved else {
+            return unsavedSheet("\(state), but its only key would be lost with this machine.")
         }
         if let kept = status.keptKeys, kept.untilMs == nil {
             return Check(

@@ -73,16 +73,36 @@ struct Doctor {
     }
 
     func keys() throws -> Check {
+        let protect = commands.local("secrets protect --passphrase")
+        let means: String
         switch try directory.keysFile.protection() {
-        case .passphrase: Check(.passed, "The node's keys are encrypted with a passphrase.")
-        case .token: Check(.passed, "The node's keys are encrypted with a PKCS #11 token.")
+        case .passphrase: means = "a passphrase"
+        case .token: means = "a PKCS #11 token"
         case .file:
-            Check(
+            return Check(
                 .failed, "Anyone with a copy of the data directory can decrypt the records.",
-                remedy: "Set a passphrase. The node needs it at every start, and only a backup "
-                    + "helps if you lose it. For a service, see docs/operations/node-keys.md.",
-                command: commands.local("secrets protect --passphrase"))
+                remedy: "Set a passphrase, which the node needs at every start. For a service, "
+                    + "see docs/operations/node-keys.md.", command: protect)
         }
+        let state = "The node's keys are encrypted with \(means)"
+        if FileSystem.exists(directory.administratorWallet),
+            case let wallet = try WalletFile.read(directory.administratorWallet),
+            !wallet.isLocked, !wallet.isBound
+        {
+            return Check(
+                .failed, "\(state), but a copy of the data directory has an open wallet.",
+                remedy: "Protect the keys again, which encrypts the wallet too.", command: protect)
+        }
+        guard !RecoverySheet(directory).isUnsaved else {
+            return unsavedSheet("\(state), but nothing would open them if that were lost.")
+        }
+        return Check(.passed, state + ".")
+    }
+
+    func unsavedSheet(_ finding: String) -> Check {
+        Check(
+            .failed, finding, remedy: "Save the recovery sheet, and keep it off this machine.",
+            command: commands.local("secrets sheet --out FILE"))
     }
 
     private func careProviders() throws -> Check {

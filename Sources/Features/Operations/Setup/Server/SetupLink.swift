@@ -10,11 +10,9 @@ extension SetupFeature {
     ///
     /// - Returns: `nil` if their wallet was moved or has a passphrase, which a link would bypass.
     package static func logInPath(_ handlers: Handlers) throws -> String? {
-        let path = handlers.node.configuration.directory.administratorWallet
-        guard FileSystem.exists(path) else { return nil }
-        let file = try WalletFile.read(path)
-        guard !file.isLocked else { return nil }
-        let wallet = try file.unlock(passphrase: nil)
+        let directory = handlers.node.configuration.directory
+        guard let wallet = try directory.openAdministratorWallet(with: handlers.node.identity.keys)
+        else { return nil }
         let secret = try handlers.sessions.makeLink(
             for: wallet.person, by: wallet.defaultKey.id, nowMs: handlers.clock())
         return "/setup#login=\(secret)"

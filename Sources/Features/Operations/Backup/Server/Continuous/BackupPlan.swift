@@ -54,24 +54,9 @@ package struct BackupPlan: Sendable {
         }
     }
 
-    func publicKey(in directory: DataDirectory) throws -> OfflinePublicKey {
-        let path = directory.backupPublicKey
-        if let key {
-            try FileSystem.writePrivate(key.bytes, to: path)
-        } else if FileSystem.isAbsent(path) {
-            if FileSystem.isAbsent(directory.recoveryKey) {
-                try OfflineKey.generate().write(to: directory.recoveryKey)
-            }
-            try FileSystem.writePrivate(
-                OfflineKey.read(directory.recoveryKey).publicKey.bytes, to: path)
-        }
-        return try Self.readKey(path)
+    func publicKey(of node: CairnNode) throws -> OfflinePublicKey {
+        let sheet = RecoverySheet(node.configuration.directory)
+        if let key { try sheet.replace(by: key, node.identity.keys) }
+        return try sheet.publicKey(node.identity.keys)
     }
-}
-
-extension DataDirectory {
-    /// The offline key that the node made for its backup, until the operator takes it away.
-    package var recoveryKey: String { path + "/recovery.key" }
-    /// Exists once the node has run with a continuous backup.
-    package var backupPublicKey: String { keys + "/backup.pub" }
 }

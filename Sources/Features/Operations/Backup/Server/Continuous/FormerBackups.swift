@@ -62,6 +62,9 @@ package struct FormerBackups: BackgroundWorker {
     }
 
     private func backup(at target: String) async throws -> BackupListing? {
+        // An administrator may have chosen it again since the start.
+        let current = node.services.all(ContinuousBackup.self).first?.plan.location
+        guard current?.isNamed(by: target) != true else { return nil }
         let listing = try await withTimeout(Self.timeout) {
             try await BackupLocation(target).listing()
         }

@@ -9,15 +9,13 @@ extension PeopleHandler {
     /// Registers a passkey if that wallet is the caller's only key and has just opened the session.
     func registerFirstPasskey(_ key: PublicKey) async throws -> Bool {
         let caller = try caller
-        let path = node.configuration.directory.administratorWallet
+        let directory = node.configuration.directory
         guard key.scheme == .webauthn, caller.holds(.administrator), let session = call.session,
             clock() < session.beganMs + Self.firstPasskeyMs, let opener = session.key,
             try node.people.person(caller.person)?.keys.map(\.id) == [opener],
-            FileSystem.exists(path)
+            let walletKey = try directory.openAdministratorWallet(with: node.identity.keys)?
+                .defaultKey
         else { return false }
-        let file = try WalletFile.read(path)
-        guard !file.isLocked else { return false }
-        let walletKey = try file.unlock(passphrase: nil).defaultKey
         guard try walletKey.signingKey.publicKey().id == opener else { return false }
         let change = PeopleCommand.addKey(person: caller.person, key: key)
         let intent = try intent(change, least: change.version, lasting: .minutes(4)).bytes

@@ -161,7 +161,7 @@ struct SetupPages: RouteHandler {
 }
 
 extension HTML {
-    fileprivate mutating func command(_ line: String) {
+    mutating func command(_ line: String) {
         element("code", [("class", "command"), ("dir", "ltr")], line)
     }
 

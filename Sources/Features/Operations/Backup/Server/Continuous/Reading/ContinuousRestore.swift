@@ -195,7 +195,7 @@ struct ContinuousRestore {
         throw NodeError(
             .forbidden,
             "cannot decrypt \(location.name): it was made for another key, or was altered",
-            hint: "use that node's recovery.key, or the private half of its --backup-key")
+            hint: "use that node's recovery sheet, or the private half of its --backup-key")
     }
 
     private func unusable(_ damage: Damage) -> NodeError {

@@ -24,7 +24,7 @@ package final class ContinuousBackup: BackgroundWorker {
     private init(_ node: CairnNode, _ plan: BackupPlan) throws {
         self.node = node
         self.plan = plan
-        key = try plan.publicKey(in: node.configuration.directory)
+        key = try plan.publicKey(of: node)
         claim = TargetClaim(plan.location, node, takesOver: plan.takesOver)
         retries = RetryQueue("backup", node.services)
     }
@@ -182,7 +182,7 @@ extension ContinuousBackup: HealthSource {
     package var healthWarnings: [String] {
         var lines =
             refusal == nil ? [] : ["backup: \(status.lag.wholeSeconds) s behind; see cairn doctor"]
-        if FileSystem.exists(node.configuration.directory.recoveryKey) {
+        if RecoverySheet(node.configuration.directory).isUnsaved {
             lines.append("backup: its set-up is not finished; see cairn doctor")
         }
         return lines
