@@ -40,7 +40,8 @@ package final class GatewayResponder: Sendable {
         observer = RequestObserver(logger: handlers.logger, metrics: handlers.metrics)
         clock = handlers.clock
         forwarder = handlers.node.services.all((any RequestForwarder).self).first
-        proxies = handlers.node.services.all(TrustedProxies.self).first ?? .loopback
+        proxies =
+            handlers.node.services.all(TrustedProxies.self).first ?? TrustedProxies { _ in false }
     }
 
     /// Answers a request; every failure becomes an answer.

@@ -26,7 +26,7 @@ package struct ListenerOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             The IP address or CIDR range of a proxy that may set X-Forwarded-For. Repeatable. \
-            (default: loopback, or none with --tls-certificate)
+            (default: none)
             """, valueName: "range"))
     var trustedProxy: [String] = []
 
@@ -104,8 +104,6 @@ package struct ListenerOptions: ParsableArguments {
     }
 
     private func proxies() throws -> TrustedProxies {
-        // A local proxy that passes TLS through cannot add the header, but its clients can.
-        if trustedProxy.isEmpty, tlsCertificate == nil { return .loopback }
         do {
             let list = try AddressList(trustedProxy)
             return TrustedProxies { list.contains($0) }

@@ -8,8 +8,8 @@ import RecordStore
 struct NewEvent: Sendable {
     let fields: [UInt8]
 
-    /// Most characters kept of a client or workstation name.
-    private static let textMax = 128
+    /// Most characters kept of a client's name, or of a workstation with its address and receiver.
+    private static let textMax = 192
 
     init(_ receipt: consuming WireAccessReceipt) {
         receipt.number = 0

@@ -7,7 +7,7 @@ package import RecordStore
 package struct AccessRequest: Sendable {
     package let caller: Caller
     package var purpose: PurposeOfUse
-    /// The client's workstation name, or else its address.
+    /// The client's address, after its workstation name if it gave one.
     package var workstation: String
     /// Patients that the caller is, or acts for, as `Sidecar.patient` names them.
     package var own: Set<Identifier> = []
@@ -39,5 +39,20 @@ package struct AccessRequest: Sendable {
     package func isOwn(_ data: AccessedData) -> Bool {
         guard let subject = data.subject, own.contains(subject) else { return false }
         return !data.sensitivity.isForbidden(by: unseen[subject, default: .none])
+    }
+}
+
+extension AccessRequest {
+    /// The `workstation` of a client. Its name is its own claim, so the address is kept too. Names
+    /// are ASCII, so none can contain the separator.
+    package static func workstation(named name: String?, at address: String) -> String {
+        guard let name else { return address }
+        return address.isEmpty ? name : "\(name) · \(address)"
+    }
+
+    /// Takes a `workstation` apart. Text that has no separate address stands for both.
+    package static func parts(ofWorkstation text: String) -> (name: String, address: String) {
+        guard let match = text.firstMatch(of: /\x20· (\S+)/) else { return (text, text) }
+        return (text.replacing(match.0, with: ""), String(match.1))
     }
 }

@@ -47,7 +47,8 @@ import Testing
         let events = entries.compactMap { $0["resource"] as? [String: Any] }
         let byNurse = events.filter { "\($0["agent"] ?? "")".contains("\(reader)") }
         #expect(byNurse.count >= 3 && seen.text.contains("ward-3"), "\(seen.text)")
-        #expect(seen.text.contains("ward-4"), "\(seen.text)")
+        #expect(seen.text.contains(#""value":"ward-4""#), "\(seen.text)")
+        #expect(!seen.text.contains(#""address":"ward-"#), "\(seen.text)")
         #expect(byNurse.contains { $0["action"] as? String == "E" })
         let agents = try #require(byNurse.first?["agent"] as? [Any])
         #expect(agents.count == 3, "who, at which place, and this node: \(agents)")

@@ -56,22 +56,6 @@ extension AuthenticationTests {
         #expect(all.filter { node.isOwn($0, at: inner) } == ["localhost:8081", "127.0.0.1:8081"])
     }
 
-    /// Receipts say where somebody read, and not that a proxy handed it on.
-    @Test func aProxyOnTheSameMachineNamesTheClient() throws {
-        func client(_ said: String?, at address: String) throws -> String {
-            var head = HTTPRequest(method: .get, scheme: "http", authority: "a", path: "/")
-            if let said { head.headerFields[.own("X-Forwarded-For")] = said }
-            return TrustedProxies.loopback.client(
-                head, at: try SocketAddress(ipAddress: address, port: 1))
-        }
-        #expect(try client("10.1.1.1, 10.2.2.2", at: "127.0.0.1") == "10.2.2.2")
-        #expect(try client("10.1.1.1, 127.0.0.1", at: "127.0.0.1") == "127.0.0.1")
-        #expect(try client("fd00::5", at: "::ffff:127.0.0.1") == "fd00::5")
-        #expect(try client(nil, at: "127.0.0.1") == "127.0.0.1")
-        #expect(try client("<script>", at: "127.0.0.1") == "127.0.0.1")
-        #expect(try client("10.2.2.2", at: "10.0.0.9") == "10.0.0.9")
-    }
-
     /// Links and cookies are for https where the operator said so, whatever the proxy says.
     @Test func configuredHTTPSURLOverridesTheRequestScheme() {
         let node = PublicURL(said: "https://records.example.org", host: "node.lan")

@@ -87,6 +87,9 @@ struct ServeOptionTests {
         let proxies = try ListenerOptions.parse(["--trusted-proxy=10.8.0.0/24"]).plan().proxies
         var head = HTTPRequest(method: .get, scheme: "http", authority: "a", path: "/")
         head.headerFields[.own("X-Forwarded-For")] = hops
-        #expect(proxies.client(head, at: try SocketAddress(ipAddress: remote, port: 1)) == client)
+        let address = try SocketAddress(ipAddress: remote, port: 1)
+        #expect(proxies.client(head, at: address) == client)
+        let unnamed = try ListenerOptions.parse([]).plan().proxies
+        #expect(unnamed.client(head, at: address) == address.ipAddress)
     }
 }

@@ -50,7 +50,7 @@ extension Handlers {
             let caller = try call.requireCaller()
             let request = AccessRequest(
                 caller, purpose: try caller.purpose(call.head),
-                workstation: try call.workstation() ?? call.accessContext.address)
+                workstation: try call.workstation())
             var reader = try node.access.reader(request, trail, records)
             if let lease = call.accessContext.lease {
                 reader.room = ResponseMemoryBudget { try await lease.reserve($0) }
@@ -85,9 +85,9 @@ extension Caller {
 }
 
 extension Call {
-    /// The validated `Cairn-Workstation` header.
-    package func workstation() throws -> String? {
-        try header(.cairnWorkstation).map { text in
+    /// The client's address and the validated `Cairn-Workstation` header, for audit events.
+    package func workstation() throws -> String {
+        let name = try header(.cairnWorkstation).map { text in
             guard (1...GatewayLimits.workstationBytesMax).contains(text.utf8.count),
                 text.utf8.allSatisfy({ (0x20...0x7e).contains($0) })
             else {
@@ -98,6 +98,7 @@ extension Call {
             }
             return text
         }
+        return AccessRequest.workstation(named: name, at: accessContext.address)
     }
 }
 

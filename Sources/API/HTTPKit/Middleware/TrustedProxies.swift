@@ -1,24 +1,14 @@
 package import HTTPTypes
 package import NIOCore
 
-/// The proxies whose `X-Forwarded-For` is believed. Add it to a node's services to configure them.
+/// The proxies whose `X-Forwarded-For` is believed. A node without this service believes none.
 package struct TrustedProxies: Sendable {
     private static let header = HTTPField.Name.own("X-Forwarded-For")
 
-    /// Trusts one proxy on the node's own machine. A loopback connection to that proxy may come
-    /// from a tunnel's client, so no further hop is trusted.
-    package static let loopback = TrustedProxies(hopsMax: 1) {
-        $0 == "::1" || $0.hasPrefix("127.") || $0.hasPrefix("::ffff:127.")
-    }
-
     private let contains: @Sendable (String) -> Bool
-    private let hopsMax: Int
 
     /// - Parameter contains: whether an IP address is a trusted proxy's.
-    package init(hopsMax: Int = .max, _ contains: @escaping @Sendable (String) -> Bool) {
-        self.hopsMax = hopsMax
-        self.contains = contains
-    }
+    package init(_ contains: @escaping @Sendable (String) -> Bool) { self.contains = contains }
 
     /// The client's IP address: the nearest hop that is not a trusted proxy. Entries to its left
     /// are the client's own claims.
@@ -28,7 +18,7 @@ package struct TrustedProxies: Sendable {
         if case .v4(let address) = remote { client = address.host }
         if client.isEmpty { client = remote?.ipAddress ?? "" }
         guard let hops = head.headerFields.value(Self.header) else { return client }
-        for hop in hops.split(separator: ",").reversed().prefix(hopsMax) {
+        for hop in hops.split(separator: ",").reversed() {
             guard contains(client), let address = Self.address(hop) else { break }
             client = address
         }

@@ -145,7 +145,7 @@ extension Story {
     private func expectAudited(_ reads: [Sighting], after numbers: [UInt64]) throws {
         let tags = Set(
             try zip(Place.allCases, numbers).flatMap(events).filter { $0.kind != "refusal" }
-                .map(\.workstation))
+                .map { AccessRequest.parts(ofWorkstation: $0.workstation).name })
         // A guardian's events have no workstation.
         report(
             "no audit event",

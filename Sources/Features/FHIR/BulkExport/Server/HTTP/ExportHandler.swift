@@ -79,7 +79,7 @@ struct ExportHandler: RouteHandler {
         try node.access.exportReader(
             AccessRequest(
                 try caller, purpose: job.requester.purpose,
-                workstation: try call.workstation() ?? call.accessContext.address))
+                workstation: try call.workstation()))
     }
 
     private func manifest(_ job: ExportJob, _ files: [ExportFile]) -> ExportManifest {

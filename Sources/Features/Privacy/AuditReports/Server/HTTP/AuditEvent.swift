@@ -88,11 +88,12 @@ struct AuditEvent {
 
     /// The application, or else the place of work, which could tell who it was.
     private func client(_ type: String) -> JSONObject? {
-        let place = showsPerson ? receipt.workstation : ""
+        let (name, address) = AccessRequest.parts(
+            ofWorkstation: showsPerson ? receipt.workstation : "")
         if !receipt.client.isEmpty {
-            return machine(type, "urn:cairn:client", receipt.client, at: place)
+            return machine(type, "urn:cairn:client", receipt.client, at: address)
         }
-        return place.isEmpty ? nil : machine(type, "urn:cairn:workstation", place, at: place)
+        return name.isEmpty ? nil : machine(type, "urn:cairn:workstation", name, at: address)
     }
 
     private func machine(_ type: String, _ system: String, _ name: String, at address: String)
