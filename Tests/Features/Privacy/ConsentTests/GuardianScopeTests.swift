@@ -98,26 +98,37 @@ struct GuardianScopeTests {
         try await test.stop()
     }
 
-    /// A guardian who gets new keys may lack the role for a while, and the node may start just
-    /// then.
-    @Test func guardiansConsentSurvivesATemporaryLossOfTheRole() async throws {
+    @Test func losingTheRoleEndsAGuardiansConsentsAndKeepsTheirObjections() async throws {
         let folder = try TestFolder()
-        var test = try await TestNode(folder.path)
+        let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
-        let mother = try await Speaking(.guardian, at: hospital)
-        try await hospital.put("Patient", "41")
-        try await Self.relate(mother, "mother", nil, at: hospital)
-        let prepared = try await hospital.node.access.consents.prepare(
-            ConsentDraft(), of: "41", by: mother.person)
-        let said = try await mother.give(.open(prepared.command))
-        let revoke = PeopleCommand.revokeRole(
-            person: mother.person, role: Role.guardian.rawValue)
-        _ = try await hospital.stamp("people", revoke.bytes)
-        try await test.stop()
-        test = try await TestNode(folder.path)
+        let state = test.node.engine.state
         let changes = test.node.records.committer.indexer.changes
-        try await TwoNodes.eventually("guardians were looked at") { changes.guarded.isEmpty }
-        #expect(try test.node.engine.state.basis(said)?.endedBy.isEmpty == true)
+        try await hospital.put("Patient", "41")
+        for leaves in [false, true] {
+            let parent = try await Speaking(.guardian, at: hospital)
+            try await Self.relate(parent, "\(parent.person)", nil, at: hospital)
+            var said: [Digest] = []
+            for forbids in [true, false] {
+                var draft = ConsentDraft()
+                draft.forbids = forbids
+                let prepared = try await hospital.node.access.consents.prepare(
+                    draft, of: "41", by: parent.person)
+                said.append(try await parent.give(.open(prepared.command)))
+            }
+            try await TwoNodes.eventually("guardians were looked at") { changes.guarded.isEmpty }
+            #expect(try state.basis(said[1])?.endedBy.isEmpty == true)
+
+            let command: PeopleCommand =
+                leaves
+                ? .leave(person: parent.person, reason: "left")
+                : .revokeRole(person: parent.person, role: Role.guardian.rawValue)
+            _ = try await hospital.stamp("people", command.bytes, version: command.version)
+            try await TwoNodes.eventually("the consent ends") {
+                try state.basis(said[1])?.endedBecause == "guardianship-over"
+            }
+            #expect(try state.basis(said[0])?.endedBy.isEmpty == true)
+        }
         try await test.stop()
     }
 

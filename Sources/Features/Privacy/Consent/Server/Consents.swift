@@ -38,6 +38,8 @@ package final class Consents: Sendable {
         var patients: [Digest: Identifier] = [:]
         /// The consents and objections that somebody else ended, by their original signer.
         var ended: [Identifier: Set<Digest>] = [:]
+        /// The patients for whom each guardian has signed a rule.
+        var wards: [Identifier: Set<Identifier>] = [:]
     }
     private let known = Mutex(State())
     private let objectionChanged = Atomic(false)
@@ -241,6 +243,13 @@ package final class Consents: Sendable {
             if let id = try ShareTable.changed(outcome.transaction) { try note(changed: id) }
             try lapse(merges.lapsing(after: outcome.transaction.intent))
         }
+        // A guardian whose entry has changed may have lost the role.
+        for block in blocks where block.accepts(anyOf: [.people, .approvals]) {
+            for person in block.writes.compactMap({ Identifier($0.key.dropFirst()) }) {
+                let wards = known.withLock { $0.wards[person] ?? [] }
+                wards.forEach(records.committer.indexer.changes.noteGuardian)
+            }
+        }
     }
 
     private func lapse(_ consents: [Digest]) throws {
@@ -321,8 +330,10 @@ package final class Consents: Sendable {
         }
         try lapse(merges.watch(id, basis, about: patient))
         if basis.opened.capacity == Capacity.guardian.rawValue,
+            let guardian = Identifier(basis.opener),
             let subject = try records.index.subject(of: patient)
         {
+            known.withLock { _ = $0.wards[guardian, default: []].insert(subject) }
             // The signer may no longer be the patient's guardian.
             records.committer.indexer.changes.noteGuardian(of: subject)
         }

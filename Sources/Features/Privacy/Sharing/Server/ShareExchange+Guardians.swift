@@ -32,7 +32,11 @@ extension ShareExchange {
             let person = Identifier(basis.opener)
         else { return false }
         let terms = try access.consents.keystore.shareTerms(basis.opened.terms)
-        // Whoever gets new keys may lack the role for a while, and what ends here ends for good.
+        // A role is also revoked to suspend an account, which must not lift an objection.
+        if basis.opened.kind == AccessRule.Kind.consent.rawValue {
+            let roles = try sender.state.person(person).map(sender.state.roles(of:)) ?? []
+            guard roles.contains(.guardian) else { return true }
+        }
         let speaker = try sender.records.authority.guardian(
             person, for: subject, toConnect: terms?.portalToken != nil)
         guard let speaker, speaker.untilMs >= basis.opened.untilMs else { return true }
