@@ -1,5 +1,5 @@
+import FeatureKit
 import HTTPKit
-import RecordStore
 
 extension NodeGauges {
     /// The findings of the latest scrubs, and the progress of drains.

@@ -1,7 +1,6 @@
 import Glibc
 import LedgerRuntime
 import NodeSupport
-package import RecordStore
 import Vault
 
 /// The health of a node's storage backends, and the usage of those that are folders.

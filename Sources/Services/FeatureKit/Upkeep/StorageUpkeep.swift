@@ -1,4 +1,5 @@
 package import NodeSupport
+package import RecordStore
 import Synchronization
 package import Vault
 
