@@ -5,8 +5,9 @@ package import LedgerCore
 import NodeSupport
 import RecordStore
 
-/// Files a record under the patient of a record that it refers to, as its write would have done had
-/// that one been there. A new version with the same content carries the patient and the labels.
+/// Files a record under the Patient whose identifier it names, or under the patient of a record
+/// that it refers to, as its write would have done had that one been there. A new version with the
+/// same content carries the patient and the labels.
 extension AccessControl {
     /// - Parameter officer: on whose behalf to write; `nil` for the authors of the two records.
     /// - Throws: `NodeError.forbidden` if the node may write on behalf of none of them.
@@ -28,7 +29,12 @@ extension AccessControl {
     private func filingSource(of found: FoundRecord) async throws -> FoundRecord? {
         let index = records.index
         let names = try index.filingSources(of: found.row)
-        if found.data.subject == nil { records.unfiled.wake(found.row.record, for: names) }
+        if found.data.subject == nil {
+            let identifiers = try index.patientIdentifiers(of: found.row)
+            records.unfiled.wake(
+                found.row.record, for: names, identifiers: identifiers.map(\.value))
+            if let patient = try index.patient(identifiedBy: identifiers) { return patient }
+        }
         guard try index.found(filingSources: names).contains(where: { $0.data.subject != nil })
         else { return nil }
         let stored = try await records.open(found.row, for: .rewrite, isDecided: true)

@@ -4,15 +4,21 @@ import SearchIndex
 import Synchronization
 
 /// Records whose patient may have become known, because a record that they refer to has arrived or
-/// has changed its patient. The queue is in memory; a sweep of the index fills it at each start.
+/// has changed its patient, or a Patient has the identifier that they name. The queue is in memory;
+/// a sweep of the index fills it at each start.
 package final class UnfiledRecords: Sendable {
+    private enum Awaited: Hashable {
+        case record(type: String, id: String)
+        /// By the value of one of its identifiers.
+        case patient(String)
+    }
+
     private struct State {
         var isWatched = false
         var needsSweep = false
         var isWorking = false
         var due = Set<Identifier>()
-        /// By the `Type/id` of the record that they wait for.
-        var waiting: [String: Set<Identifier>] = [:]
+        var waiting: [Awaited: Set<Identifier>] = [:]
         /// Whether `waiting` lacks some, so that any arrival may matter.
         var hasOverflowed = false
     }
@@ -27,6 +33,8 @@ package final class UnfiledRecords: Sendable {
     ]
     fileprivate static let types = Set(FHIRDefinitions.shared.resourceTypes)
         .subtracting(sharedTypes)
+    /// The shared types that can still name a patient by an identifier.
+    fileprivate static let namingTypes = ["Bundle", "Group", "Schedule"]
 
     private let state = Mutex(State())
 
@@ -71,11 +79,17 @@ package final class UnfiledRecords: Sendable {
         try await work(due, needsSweep)
     }
 
-    /// Queues a record when one of these gets a patient. Call it before looking them up.
-    package func wake(_ record: Identifier, for names: [(type: String, id: String)]) {
+    /// Queues a record when one of the named ones gets a patient, or a Patient is written with one
+    /// of the identifier values. Call it before looking them up.
+    package func wake(
+        _ record: Identifier, for names: [(type: String, id: String)], identifiers: [String]
+    ) {
+        let all =
+            names.map { Awaited.record(type: $0.type, id: $0.id) }
+            + identifiers.map(Awaited.patient)
         state.withLock { state in
             guard state.waiting.count < Self.waitingMax else { return state.hasOverflowed = true }
-            for (type, id) in names { state.waiting["\(type)/\(id)", default: []].insert(record) }
+            for awaited in all { state.waiting[awaited, default: []].insert(record) }
         }
     }
 
@@ -85,14 +99,23 @@ package final class UnfiledRecords: Sendable {
 
     /// Takes note of a version that is in the index.
     func note(_ version: IndexedVersion) {
+        let row = version.row
         guard version.patient != nil else {
-            if !Self.sources(of: version.row, version.entries).isEmpty { add([version.row.record]) }
+            let namesPatient = !PatientIdentifierMark.identifiers(in: version.entries).isEmpty
+            if namesPatient || !Self.sources(of: row, version.entries).isEmpty { add([row.record]) }
             return
         }
         state.withLock { state in
             if state.hasOverflowed { state.needsSweep = true }
             guard !state.waiting.isEmpty else { return }
-            state.due.formUnion(state.waiting.removeValue(forKey: version.row.reference) ?? [])
+            var arrived = [Awaited.record(type: row.type, id: row.fhirID)]
+            for entry in version.entries
+            where row.type == "Patient" && entry.parameter == "identifier" {
+                if case .token(_, let value) = entry.value { arrived.append(.patient(value)) }
+            }
+            for awaited in arrived {
+                state.due.formUnion(state.waiting.removeValue(forKey: awaited) ?? [])
+            }
         }
     }
 
@@ -118,9 +141,9 @@ extension FoundRecord {
 }
 
 extension RecordIndex {
-    /// This member's records that have no patient and could get one through another record.
+    /// This member's records that have no patient and could still get one.
     package func unfiled() throws -> [FoundRecord] {
-        try UnfiledRecords.types.flatMap { type in
+        try UnfiledRecords.types.union(UnfiledRecords.namingTypes).flatMap { type in
             try ask { try $0.records(aboutNobody: type, limit: .max) }.map(found)
         }.filter { $0.data.share == nil }
     }
@@ -142,7 +165,10 @@ extension RecordIndex {
     func unfiled(dependingOn rows: [VersionRow]) throws -> [VersionRow] {
         var dependents: [Identifier: [VersionRow]] = [:]
         for row in try unfiled().map(\.row) {
-            for source in try found(filingSources: filingSources(of: row)) {
+            // As at a write, an identifier takes precedence over references.
+            let named = try patient(identifiedBy: patientIdentifiers(of: row))
+            let sources = try named.map { [$0] } ?? found(filingSources: filingSources(of: row))
+            for source in sources {
                 dependents[source.row.record, default: []].append(row)
             }
         }

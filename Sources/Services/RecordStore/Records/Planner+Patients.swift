@@ -50,19 +50,7 @@ extension Planner {
     }
 
     private func identified(in resource: JSONView) throws -> Identifier? {
-        for (system, value) in PatientCompartment.identifiers(of: resource) {
-            let identifier: TokenMatch =
-                system.map { .exact(system: $0, code: value) } ?? .noSystem(code: value)
-            let named = IndexClause.token(parameter: "identifier", anyOf: [identifier])
-            // Among merged duplicates, prefer the surviving Patient.
-            for more in [[ReplacedMark.absent], []] {
-                let query = IndexQuery(
-                    type: "Patient", clauses: [named, CopyMark.absent] + more, limit: 2)
-                let found = try index.rows(query, in: .whole)
-                if found.count == 1 { return found[0].data.subject }
-            }
-        }
-        return nil
+        try index.patient(identifiedBy: PatientCompartment.identifiers(of: resource))?.data.subject
     }
 
     private func follow(

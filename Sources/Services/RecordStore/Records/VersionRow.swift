@@ -90,10 +90,12 @@ package struct IndexedVersion: Sendable {
             + RoleMark.entries(of: served, sidecar) + NegatedMark.entries(of: served)
         let isScreened = patient != nil || row.type == "Medication"
         let unclassified = isScreened ? UnclassifiedMark.entries(of: served) : []
+        let isUnfiled = patient == nil && sidecar.origin == nil
+        let identifiers = isUnfiled ? PatientIdentifierMark.entries(of: served, row) : []
         entries =
             SearchIndexer.entries(of: served, parameters: parameters) + marks + more
             + ContextMark.entries(of: served, sidecar) + SealedMark.entries(of: served)
-            + AwaitedMark.entries(awaited) + unclassified + contributed(served)
+            + AwaitedMark.entries(awaited) + unclassified + identifiers + contributed(served)
         access.dataMs = IndexedVersion.timeMs(entries, served) ?? row.lastUpdatedMs
     }
 

@@ -77,7 +77,45 @@ import Testing
             try await member.erase(patient: "a")
             #expect(try await doctor.ids("Provenance") == ["q", "typo"])
             try await hiddenAndFormerAuthors(nurse, network)
+            try await patientsNamedByIdentifier(network)
         }
+    }
+
+    private func patientsNamedByIdentifier(_ network: TestNetwork) async throws {
+        let member = network[0]
+        func number(_ value: Int, in system: String = "urn:mrn") -> String {
+            #"{"system":"\#(system)","value":"\#(value)"}"#
+        }
+        func write(_ id: String, about identifier: String) async throws {
+            try await member.put(
+                "Observation", id,
+                #","status":"final","code":{"text":"x"},"subject":{"identifier":\#(identifier)}"#)
+        }
+        func filed(under patient: String) throws -> [String] {
+            let index = member.node.records.index
+            let subject = try index.found(type: "Patient", fhirID: patient)?.data.subject
+            return try index.records(ofSubject: try #require(subject)).map(\.fhirID).sorted()
+        }
+        try await write("early", about: number(1))
+        try await write("namesake", about: number(1, in: "urn:other"))
+        try await write("second", about: number(2))
+        try await member.put("Provenance", "origin", Self.provenance("Observation/early"))
+        try await member.put(
+            "Bundle", "letter",
+            #","type":"collection","entry":[{"resource":{"resourceType":"Patient","#
+                + #""identifier":[\#(number(1))]}}]"#)
+        try await member.settle()
+        try await member.put("Patient", "d", #","identifier":[\#(number(1))]"#)
+        try await member.settle()
+        #expect(try filed(under: "d") == ["d", "early", "letter", "origin"])
+
+        // She gets another number while nothing files. An erasure covers its record at once.
+        member.node.records.unfiled.watch(false)
+        try await member.put("Patient", "d", #","identifier":[\#(number(1)),\#(number(2))]"#)
+        let all = ["d", "early", "letter", "origin", "second"]
+        #expect(try await member.erasable("d") == all)
+        try await network.restart(member)
+        try await network.eventually("it is filed") { try filed(under: "d") == all }
     }
 
     private func hiddenAndFormerAuthors(_ nurse: TestPerson, _ network: TestNetwork) async throws {
