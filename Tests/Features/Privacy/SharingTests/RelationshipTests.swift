@@ -235,13 +235,27 @@ struct RelationshipTests {
         try await nodes.stop()
     }
 
-    private static let referral =
-        #""status":"active","performer":[{"reference":"Organization/clinic"}],"intent""#
+    private static func request(
+        _ category: String?, to performer: String = "Organization/clinic", intent: String = "order"
+    ) -> String {
+        let named = category.map {
+            #","category":[{"coding":[{"system":"http://snomed.info/sct","code":"\#($0)"}]}]"#
+        }
+        return #""status":"active","intent":"\#(intent)","#
+            + #""performer":[{"reference":"\#(performer)"}]"# + (named ?? "")
+    }
+
+    private static let referral = "3457005"
+    private static let laboratory = "108252007"
 
     /// Records of a patient each, and to whom they open all that there is of that one.
     private static let cases: [(type: String, more: String, names: String)] = [
-        ("ServiceRequest", referral + #":"plan""#, "nobody"),
-        ("ServiceRequest", referral + #":"order""#, "staff"),
+        ("ServiceRequest", request(referral, intent: "plan"), "nobody"),
+        ("ServiceRequest", request(referral), "staff"),
+        ("ServiceRequest", request(nil, to: "Practitioner/d"), "person"),
+        ("ServiceRequest", request(nil), "nobody"),
+        ("ServiceRequest", request(laboratory), "nobody"),
+        ("ServiceRequest", request(laboratory, to: "Practitioner/d"), "nobody"),
         (
             "MedicationRequest",
             #""status":"active","intent":"order","medicationCodeableConcept":{"text":"x"},"#
@@ -324,7 +338,7 @@ struct RelationshipTests {
             found[patient] = named
         }
         #expect(found == expected)
-        #expect(try stage.opened().count == 7)
+        #expect(try stage.opened().count == 8)
         try await stage.nodes.stop()
     }
 

@@ -4,8 +4,8 @@ import Erasure
 import FoundationEssentials
 
 /// Lets those read a patient's records who treat them at another member: whom visits, appointments,
-/// episodes, care teams and orders of this one name there. Only in networks where whoever treats a
-/// patient reads their records.
+/// episodes, care teams and referrals of this one name there. Only in networks where whoever treats
+/// a patient reads their records.
 ///
 /// Each gets it once for a patient, however many records name them, and loses it some days after
 /// the last of these has ended. The ledger has no end of it, which the next visit would move: this
@@ -35,6 +35,8 @@ final class Relationships: Sendable {
 
     /// Who is in a care team, and how long a treatment counts, changes without news of a patient.
     private static let recheckMs = Duration.days(1).ms
+    /// SNOMED CT's "Patient referral", as a ServiceRequest's category.
+    private static let referral = "3457005"
 
     init(_ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases) {
         self.access = access
@@ -211,7 +213,8 @@ final class Relationships: Sendable {
         for one in try records.index.treating(
             patient, fromMs: nowMs - min(nowMs, Int64(clamping: afterMs)))
         {
-            for party in try parties(one.who, atMs: nowMs) {
+            for party in try parties(one.who, atMs: nowMs) where try entrusts(one.record, to: party)
+            {
                 var ground = found[party] ?? Ground()
                 ground.untilMs = max(ground.untilMs, UInt64(clamping: one.endMs) + afterMs)
                 ground.records.append(one.record)
@@ -219,6 +222,22 @@ final class Relationships: Sendable {
             }
         }
         return found
+    }
+
+    /// Whether a record hands the patient's care to a party that it names. Of orders, only a
+    /// referral does; without a category, that is one to a person. Whoever performs a test gets the
+    /// order and its attachments, and needs no history.
+    private func entrusts(_ record: Identifier, to party: Party) throws -> Bool {
+        guard try records.index.current(record: record)?.type == "ServiceRequest" else {
+            return true
+        }
+        let categories = try records.index.ask { try $0.entries(record) }
+            .filter { $0.parameter.hasPrefix("category") }
+        if categories.isEmpty, case .person = party.who { return true }
+        return categories.contains { entry in
+            guard case .token(_, let code) = entry.value else { return false }
+            return code == Self.referral
+        }
     }
 
     private func parties(_ who: CareParticipant, atMs now: Int64) throws -> [Party] {
