@@ -226,7 +226,7 @@ import Vault
         }
     }
 
-    @Test func erasingThePatientDestroysThePharmacysKeys() async throws {
+    @Test func thePharmacysScheduleDecidesWhenAnErasedPatientsDispensesGo() async throws {
         try await PrescriptionStage.with(["Linden"]) { stage in
             let net = stage.net
             let pharmacist = stage.pharmacists[1]
@@ -257,16 +257,19 @@ import Vault
             }
 
             try await net[0].erase(patient: "41")
-            try await awaitErasure(deleted)
-            #expect(
-                try rows.map { try records.vault.keystore.keeps($0.locator) } == [
-                    false, false, true,
-                ])
+            // The pharmacy ends these shares after it has decided what to erase.
             try await net.eventually("the hospital has no copy") {
                 try rows.allSatisfy {
                     try net[0].node.records.index.current(record: $0.record) == nil
                 }
             }
+            #expect(try await pharmacist.get("/fhir/\(rows[0].reference)").status == 200)
+            #expect(try rows.allSatisfy { try records.state.erasure(of: $0.record) == nil })
+
+            try await officer.keepNothing()
+            try await awaitErasure(deleted)
+            let kept = try rows.map { try records.vault.keystore.keeps($0.locator) }
+            #expect(kept == [false, false, true])
             command.lift.hold = hold.bytes.field
             command.lift.reason = "settled"
             _ = try await officer.stamp("erasure", Wire.encode(command))

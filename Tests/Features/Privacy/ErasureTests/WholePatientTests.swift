@@ -50,6 +50,9 @@ import struct LedgerCore.Digest
                 "erasure",
                 ErasureContractCommand.decide(id, approved: true, reason: "checked").bytes)
 
+            let kept = try await outcome(id, stage).filter { $0.contains("retention schedule") }
+            #expect(kept.count == 1 && kept.allSatisfy { $0.contains("Linden: 1 dispense") })
+            try await stage.pharmacyOfficer.keepNothing()
             try await expectReceipts(id, stage)
             try await expectRemainders(id, objection, stage)
             try await expectOnlyTheClinicIsTold(id, stage)

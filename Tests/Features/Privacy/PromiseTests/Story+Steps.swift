@@ -108,6 +108,8 @@ extension Story {
 
     /// Every member backs up, and then the hospital erases her.
     private func erase() async throws {
+        // Otherwise the pharmacy would keep its dispenses for ten years.
+        try await self[.office].enrol(.privacyOfficer).keepNothing()
         for place in Place.allCases {
             try backUp(place, to: "\(folder)/\(place)")
             // The node tells its backups of erasures, but knows nothing of this copy.

@@ -7,28 +7,39 @@ extension Pharmacy {
     /// Patients that one query names.
     private static let batchPatients = 256
 
-    /// Erases the dispenses to the patients of other members' erasures, and ends their shares.
+    /// Why a dispense outlasts its patient's erasure at another member.
+    private enum Obstacle {
+        /// A legal hold, or a request to this member's own officer.
+        case hold
+        /// This member's retention schedule. The dispense is its own record, and has no name.
+        case retention
+    }
+
+    /// Ends the shares of the dispenses to the patients of other members' erasures, and erases the
+    /// dispenses that this member need not keep.
     ///
-    /// - Returns: the erasures that are finished here. A legal hold keeps one open.
+    /// - Returns: the erasures that are finished here. A dispense that is kept leaves one open.
     func follow(_ erasures: [Digest: WireErasureState]) async throws -> Set<Digest> {
         guard !erasures.isEmpty else { return [] }
         let edited = try await editedDispenses()
         var finished = Set(erasures.keys)
+        var shared = Set<Identifier>()
+        var erasable = [Digest: [WireDispenseRecord]]()
         for (cause, erasure) in erasures {
-            var due = [WireDispenseRecord]()
-            var shared = Set<Identifier>()
             for (row, id) in try dispenses(after: erasure, edited) {
                 shared.insert(row.record)
-                guard try await isErasable(row) else {
+                guard try await obstacle(toErasing: row) == nil else {
                     finished.remove(cause)
                     continue
                 }
                 var dispense = WireDispenseRecord()
                 dispense.fill = id.bytes.field
                 dispense.record = row.record.bytes.field
-                due.append(dispense)
+                erasable[cause, default: []].append(dispense)
             }
-            if !shared.isEmpty { try await exchange.endShares(ofDispenses: shared) }
+        }
+        if !shared.isEmpty { try await exchange.endShares(ofDispenses: shared) }
+        for (cause, due) in erasable {
             for first in stride(from: 0, to: due.count, by: PrescriptionContract.erasedMax) {
                 var erase = WireEraseDispenses()
                 erase.cause = cause.bytes.field
@@ -56,15 +67,20 @@ extension Pharmacy {
         }
     }
 
-    /// Whether neither a legal hold nor a request to this member's own officer is in the way.
-    private func isErasable(_ row: VersionRow) async throws -> Bool {
+    private func obstacle(toErasing row: VersionRow) async throws -> Obstacle? {
+        guard try ledger.state.recordGuard(row.record).asked.isEmpty,
+            try await isErasable(row, on: .sharedCopy)
+        else { return .hold }
+        return try await isErasable(row, on: .retentionEnded) ? nil : .retention
+    }
+
+    private func isErasable(_ row: VersionRow, on ground: ErasureGround) async throws -> Bool {
         do {
-            try await ErasureRules(records).requireErasable(
-                [row], ground: ErasureGround.sharedCopy.rawValue)
+            try await ErasureRules(records).requireErasable([row], ground: ground.rawValue)
+            return true
         } catch let error as NodeError where error.code == .conflict {
             return false
         }
-        return try ledger.state.recordGuard(row.record).asked.isEmpty
     }
 
     private func dispenses(to patients: [String]) throws -> [VersionRow] {
@@ -109,7 +125,7 @@ extension Pharmacy {
 extension Pharmacy: RemainderSource {
     func remainders(after erased: ErasedSet) async throws -> [Remainder] {
         let edited = try await editedDispenses()
-        var counts = [Bool: Int]()
+        var counts = [Obstacle?: Int]()
         var hasMemos = false
         for (id, erasure) in erased.erasures {
             guard Identifier(erasure.member) != member else {
@@ -118,16 +134,22 @@ extension Pharmacy: RemainderSource {
                 continue
             }
             for (row, _) in try dispenses(after: erasure, edited) {
-                let isHeld = try await !isErasable(row)
-                counts[isHeld, default: 0] += 1
+                let obstacle = try await obstacle(toErasing: row)
+                counts[obstacle, default: 0] += 1
             }
         }
         let memos = Remainder(
             "an encrypted memo of each dispense, with the pack's code and no name",
             because: "it is in a block of the ledger; its key is destroyed after about 400 days")
-        return [true, false].compactMap { isHeld in
-            counts[isHeld].map { Remainder(Counted.text($0, "dispense"), isHeld: isHeld) }
-        } + (hasMemos ? [memos] : [])
+        let dispenses = [Obstacle.hold, .retention, nil].compactMap { obstacle -> Remainder? in
+            guard let count = counts[obstacle] else { return nil }
+            let what = Counted.text(count, "dispense")
+            return obstacle == .retention
+                ? Remainder(
+                    what, because: "the pharmacy's retention schedule keeps its own records")
+                : Remainder(what, isHeld: obstacle == .hold)
+        }
+        return dispenses + (hasMemos ? [memos] : [])
     }
 
     func followUp(by intent: Intent, to erased: ErasedSet) throws -> String? {
