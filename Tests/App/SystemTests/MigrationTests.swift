@@ -70,6 +70,43 @@ struct MigrationTests {
         #expect(try await history(bench, "c").first == "deleted")
         #expect(try await load(bench, [Self.patient("a", 4)], "--overwrite").exit == 0)
         #expect(try await history(bench, "a").first == "V4")
+        try await anotherServersIDsReplaceNothing(bench)
+    }
+
+    private func anotherServersIDsReplaceNothing(_ bench: Bench) async throws {
+        func person(_ id: String, _ version: Int, born: String) -> String {
+            Self.patient(id, version).replacing(#""name""#, with: #""birthDate":"\#(born)","name""#)
+        }
+        let first = person("1", 1, born: "1950")
+        #expect(try await load(bench, [first], "--source-base", Self.old).exit == 0)
+        let result = Self.note("result", about: "Patient/1")
+        let sameVersion = Self.patient("1", 1).replacing("2019", with: "2020")
+        let refusals = [
+            (
+                "from another server, \(Self.old)",
+                try await load(
+                    bench, [result, Self.patient("1", 2)], "--overwrite", "--source-base",
+                    "https://other.example/fhir")
+            ),
+            ("with another date", try await load(bench, [result, sameVersion])),
+            ("another person", try await load(bench, [result, person("1", 2, born: "1990")])),
+            (
+                "the load has the same id",
+                try await load(
+                    bench,
+                    [first, sameVersion].map { $0.replacing(#""id":"1""#, with: #""id":"2""#) })
+            ),
+        ]
+        for (reason, refused) in refusals {
+            #expect(refused.exit == 3 && refused.stderr.contains(reason), "\(refused)")
+        }
+        #expect(try await history(bench, "1") == ["V1"])
+        #expect(try await bench.client.count("Observation?patient=1") == 0)
+
+        // Her own server may correct anything.
+        let corrected = person("1", 2, born: "1951")
+        #expect(try await load(bench, [corrected], "--source-base", Self.old + "/").exit == 0)
+        #expect(try await history(bench, "1") == ["V2", "V1"])
     }
 
     @Test func referencesKeepTheirMeaning() async throws {

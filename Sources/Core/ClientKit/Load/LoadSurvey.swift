@@ -117,6 +117,9 @@ struct LoadSurvey: Sendable {
         last[target].map { $0 != place } ?? false
     }
 
+    /// Whether the load has a resource more than once.
+    func isRepeated(_ target: String) -> Bool { last[target] != nil }
+
     /// Whether any resource occurs more than once.
     var hasRepetitions: Bool { !last.isEmpty }
 }

@@ -32,14 +32,16 @@ struct MigratedResource: Sendable {
 
     /// The content to send, with the source's version id and date as tags.
     ///
-    /// - Parameter version: the version that it becomes on the node.
-    func content(loadedAs version: UInt32) -> [UInt8] {
+    /// - Parameters:
+    ///   - version: the version that it becomes on the node.
+    ///   - bases: those of the source.
+    func content(loadedAs version: UInt32, from bases: [ServerBase]) -> [UInt8] {
         guard let meta = resource["meta"], let source = SourceVersion(statedBy: resource) else {
             return Array(resource.rawBytes)
         }
         let tags =
             SourceVersion.otherTags(in: meta).map(\.jsonValue)
-            + source.tags(loadedAs: version).map(\.jsonValue)
+            + source.tags(loadedAs: version, from: bases).map(\.jsonValue)
         let replaced: Set = ["versionId", "_versionId", "lastUpdated", "_lastUpdated", "tag"]
         return with(JSONObject(copying: meta, without: replaced).adding(["tag": tags])).bytes
     }

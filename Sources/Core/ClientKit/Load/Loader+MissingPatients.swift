@@ -2,7 +2,7 @@ import FHIR
 
 extension Loader {
     /// Ids have up to 64 characters, so this many keep a URL short.
-    private static let idsPerSearch = 40
+    static let idsPerSearch = 40
 
     /// A warning if records of the load are about a Patient that the node does not have.
     func missingPatientWarning() async -> String? {

@@ -44,7 +44,8 @@ extension Loader {
             } else {
                 let response = try await write(
                     .post, "/fhir/\(RequestTarget.segment(type))",
-                    migrated?.content(loadedAs: 1) ?? Array(root.rawBytes),
+                    migrated?.content(loadedAs: 1, from: options.sourceBases)
+                        ?? Array(root.rawBytes),
                     key: "\(file)-\(place.number)")
                 effect = LoadEffect(creation: response)
             }

@@ -82,7 +82,8 @@ extension Loader {
             let body =
                 decision == .edit
                 ? Array(version.resource.rawBytes)
-                : migrated.content(loadedAs: (known.newest?.version ?? 0) + 1)
+                : migrated.content(
+                    loadedAs: (known.newest?.version ?? 0) + 1, from: options.sourceBases)
             do {
                 let response = try await write(.put, version.target, body, follows: known.newest)
                 known = Known(newest: Self.written(response))
@@ -130,6 +131,9 @@ extension Loader {
         _ history: StoredHistory?
     ) async throws -> Decision {
         guard let history else { return .write }
+        if let held = history.current, let reason = collision(of: version, with: held) {
+            throw Self.refusal("conflict", "conflict: \(reason)", status: 409)
+        }
         let source = version.source
         let untouched = history.untouchedSource
         func isOlder(than other: SourceVersion) -> Bool {

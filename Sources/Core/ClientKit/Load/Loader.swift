@@ -83,6 +83,11 @@ package struct Loader: Sendable {
         for manifest in plan.manifests {
             report(run.add(loader.check(manifest, files: plan.fileCount)))
         }
+        if let collision = try await loader.collision(in: plan) {
+            report(run.add(collision))
+            run.summary.seconds = run.seconds
+            return run.summary
+        }
         for phase in LoadPlan.Phase.allCases {
             let stages: [LoadStage?] = phase == .resources ? LoadStage.allCases : [nil]
             for stage in stages {

@@ -12,6 +12,8 @@ struct SourceVersion: Hashable, Sendable {
     /// The node's version that the load wrote, unless that is 1. An edit keeps the tags but changes
     /// the version, and so shows.
     private static let storedSystem = "urn:cairn:loaded-as"
+    /// A FHIR base of the server, if the load was told any.
+    private static let baseSystem = "urn:cairn:source-base"
 
     private init?(id: String?, updated: String?) {
         guard id != nil || updated != nil else { return nil }
@@ -39,9 +41,14 @@ struct SourceVersion: Hashable, Sendable {
 
     /// A resource's tags, without those of a load.
     static func otherTags(in meta: JSONView?) -> [JSONView] {
-        (meta?.items("tag") ?? []).filter {
-            ![idSystem, updatedSystem, storedSystem].contains($0["system"]?.string ?? "")
-        }
+        let systems = [idSystem, updatedSystem, storedSystem, baseSystem]
+        return (meta?.items("tag") ?? []).filter { !systems.contains($0["system"]?.string ?? "") }
+    }
+
+    /// The bases of the server that a stored resource was loaded from.
+    static func bases(taggedOn resource: JSONView) -> [String] {
+        (resource["meta"]?.items("tag") ?? []).filter { $0["system"]?.string == baseSystem }
+            .compactMap { $0["code"]?.string }
     }
 
     private static func code(_ system: String, of resource: JSONView) -> String? {
@@ -49,12 +56,15 @@ struct SourceVersion: Hashable, Sendable {
     }
 
     /// The tags of a resource that becomes this version on the node.
-    func tags(loadedAs version: UInt32) -> [JSONObject] {
+    func tags(loadedAs version: UInt32, from bases: [ServerBase]) -> [JSONObject] {
         let codes: [(String, String?)] = [
             (Self.idSystem, id), (Self.updatedSystem, updated),
             (Self.storedSystem, version == 1 ? nil : String(version)),
         ]
-        return codes.compactMap { system, code in
+        let origins: [(String, String?)] = Set(bases.map(\.url)).sorted().map {
+            (Self.baseSystem, $0)
+        }
+        return (codes + origins).compactMap { system, code in
             code.map { JSONObject(["system": system, "code": $0]) }
         }
     }
@@ -65,6 +75,15 @@ struct SourceVersion: Hashable, Sendable {
             own != its
         else { return isDated(before: other) }
         return own < its
+    }
+
+    /// Whether both have the same id and different dates, which one server never gives. A history
+    /// may state a date without its fraction of a second.
+    func contradicts(_ other: SourceVersion) -> Bool {
+        guard id != nil, id == other.id, let own = updated.flatMap(Instant.parse),
+            let its = other.updated.flatMap(Instant.parse)
+        else { return false }
+        return abs(own - its) >= 1_000
     }
 
     /// Whether both have a date, and this one's is earlier.
