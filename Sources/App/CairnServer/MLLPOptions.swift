@@ -29,7 +29,7 @@ package struct MLLPOptions: ParsableArguments, Sendable {
         help: ArgumentHelp(
             """
             The person as whom plain MLLP connections write and results are read for sending. \
-            (default: the owner of DIR/wallets/administrator.wallet)
+            (default: an account of the interface's own)
             """, valueName: "person"))
     var mllpUser: String?
 
@@ -107,20 +107,16 @@ package struct MLLPOptions: ParsableArguments, Sendable {
     }
 
     /// Makes the senders and the listeners. The listeners are bound when this returns.
-    func services(_ interfaces: [MLLPSettings], _ node: CairnNode, _ logger: Logger) async throws
-        -> [any Service]
-    {
+    func services(
+        _ interfaces: [MLLPSettings], _ accounts: inout InterfaceAccounts, _ node: CairnNode,
+        _ logger: Logger
+    ) async throws -> [any Service] {
         let interfaces = try interfaces.map { interface in
             guard interface.needsUser, interface.user == nil else { return interface }
-            let wallet = try? WalletFile.read(node.configuration.directory.administratorWallet)
-            guard let wallet else {
-                throw CommandFailure.usage(
-                    "MLLP needs a person to act as, and the administrator's wallet is not here",
-                    hint:
-                        "add --mllp-user PERSON, or user to an interface in the configuration file")
-            }
             var interface = interface
-            interface.user = wallet.person
+            interface.user = try accounts.person(
+                "HL7 v2 interface \(interface.name)", role: .nurse,
+                setting: interface.name == MLLPSettings.implicitName ? "--mllp-user" : "its user")
             return interface
         }
         var services = [any Service]()

@@ -210,11 +210,14 @@ package struct ServeCommand: AsyncParsableCommand {
         ready.handlers = gateway.handlers
         ready.hasJoined = hasJoined
         let peerServer = try peers.server(node, logger)
+        var accounts = InterfaceAccounts(node)
         let service = try NodeService(
             node, listening: peers, partners: urls, outside: outside, logger: logger)
-        let imaging = try dicom.services(files.dicom, node, logger)
-        let hl7 = try await mllp.services(files.hl7, node, logger)
-        try await serve(service, imaging + hl7 + [gateway, ready], peerServer)
+        let imaging = try dicom.services(files.dicom, node, logger) {
+            try accounts.person("DICOM listener", role: .radiographer, setting: "dicom.user")
+        }
+        let hl7 = try await mllp.services(files.hl7, &accounts, node, logger)
+        try await serve(service, accounts.services(imaging + hl7) + [gateway, ready], peerServer)
         await keepers.shutdown()
     }
 

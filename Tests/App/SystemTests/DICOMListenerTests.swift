@@ -26,6 +26,7 @@ import Testing
 
         let second = try await RunningServer.start(data, arguments: listen)
         #expect(try await second.client().count("ImagingStudy") == 1)
+        #expect(try await second.run(["person", "list"]).stdout.contains("radiographer  0 keys"))
         #expect(try await second.stop().exit == 0)
     }
 }

@@ -43,6 +43,15 @@ import Testing
         #expect(try await second.client().count("Observation") == count)
         try await send()
         #expect(try await second.client().count("Provenance") == count)
+        // The interface is the author, and has the same account after the restart.
+        let people = try await second.run(["person", "list"]).stdout.split(separator: "\n")
+        let account = try #require(people.first { $0.contains("nurse") }).prefix { $0 != " " }
+        #expect(people.count == 2, "\(people)")
+        let origins = try JSONText(try await second.client().get("/fhir/Provenance").body)
+        let authors = origins["entry"]?.items.map {
+            $0["resource"]?["agent"]?.items.first?["who"]?["identifier"]?["value"]?.text
+        }
+        #expect(authors == Array(repeating: String(account), count: count))
         #expect(try await second.stop().exit == 0)
     }
 

@@ -57,21 +57,14 @@ package struct DICOMOptions: ParsableArguments, Sendable {
     }
 
     /// Creates the listener, which starts listening at once.
-    package func services(_ plan: Plan?, _ node: CairnNode, _ logger: Logger) throws
-        -> [any Service]
-    {
+    ///
+    /// - Parameter account: gives the person as whom callers on loopback store, if no user is set.
+    package func services(
+        _ plan: Plan?, _ node: CairnNode, _ logger: Logger, account: () throws -> Identifier
+    ) throws -> [any Service] {
         guard let plan else { return [] }
         var settings = plan.settings
-        if plan.address.isLoopback, settings.guest == nil {
-            let wallet = node.configuration.directory.administratorWallet
-            guard FileSystem.exists(wallet) else {
-                throw CommandFailure.usage(
-                    "DICOM on loopback needs a person to store as, "
-                        + "and the administrator's wallet is not here",
-                    hint: "set dicom.user in --config")
-            }
-            settings.guest = try WalletFile.read(wallet).person
-        }
+        if plan.address.isLoopback, settings.guest == nil { settings.guest = try account() }
         return [try DICOMListener(settings, node: node, logger: logger)]
     }
 

@@ -46,15 +46,15 @@ package final class DICOMListener: Service {
         let unknown = UnknownUsers(settings: settings, people: node.people)
         node.services.add(unknown, as: (any HealthSource).self)
         node.services.add(settings, as: (any ReceiverSource).self)
-        for path in unknown.paths {
-            logger.warning(
-                "a DICOM user is not enrolled, so its requests are refused; see cairn person list",
-                metadata: ["setting": "\(path)"])
-        }
     }
 
     /// Serves until a graceful shutdown or cancellation, which close the open associations.
     package func run() async throws {
+        for path in UnknownUsers(settings: settings, people: node.people).paths {
+            logger.warning(
+                "a DICOM user is not enrolled, so its requests are refused; see cairn person list",
+                metadata: ["setting": "\(path)"])
+        }
         logger.notice(
             "listening for DICOM associations",
             metadata: ["port": "\(port)", "title": "\(settings.title)"])

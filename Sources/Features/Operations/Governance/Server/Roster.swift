@@ -9,7 +9,7 @@ package final class Roster: Sendable {
     /// One person.
     package struct Entry: Codable, Equatable, Sendable {
         /// For somebody without a Practitioner record, which administrators cannot write.
-        var name: String?
+        package var name: String?
         /// Held before the last suspension or removal. They keep the person on the list.
         var formerRoles: [String]?
         /// Where their invitation went, for their Practitioner record.
