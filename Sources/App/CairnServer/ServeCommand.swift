@@ -148,7 +148,6 @@ package struct ServeCommand: AsyncParsableCommand {
     private func run(_ settings: ServeConfiguration, in directory: DataDirectory) async throws {
         let plan = try listener.plan()
         let address = plan.address
-        let publicURL = plan.publicURL
         let peers = try PeerListening(listen: peerListen, url: peerURL)
         let link = try joinLink()
         let leader = try leaderAddress()
@@ -164,8 +163,7 @@ package struct ServeCommand: AsyncParsableCommand {
         // Check before a network is founded, so that a failed start leaves nothing behind.
         try await ServeCommand.requireFree(address, option: "--listen")
         try await ServeCommand.requireFree(peers.listen, option: "--peer-listen")
-        try await mllp.requireFree(files.hl7, settings.file)
-        try await ServeCommand.requireFree(files.dicom?.address, option: "--dicom-listen")
+        try await requireFree(files, settings)
         let protection = try StartProtection(
             directory, reach: .init(plan, others: [peers.listen] + files.addresses))
         base.directory = protection.directory
@@ -198,26 +196,23 @@ package struct ServeCommand: AsyncParsableCommand {
         plan.add(to: node.services)
         node.services.add(importSources)
         var ready = ReadyLine(
-            node: node, address: address, scheme: plan.scheme, publicURL: publicURL)
+            node: node, address: address, scheme: plan.scheme, publicURL: plan.publicURL)
         let gateway = GatewayServer(
             node: node,
             configuration: GatewayConfiguration(
                 host: address.host, port: address.port, version: Installation.release,
-                peerURL: { await peers.address() }, publicURL: publicURL,
+                peerURL: { await peers.address() }, publicURL: plan.publicURL,
                 outside: OutsideTransport(outside), idleMinutes: settings.idleMinutes),
             logger: logger, clock: WallClock.nowMs,
             onReady: { [ready] in ready.port($0) })
         ready.handlers = gateway.handlers
         ready.hasJoined = hasJoined
         let peerServer = try peers.server(node, logger)
-        var accounts = InterfaceAccounts(node)
+        let accounts = InterfaceAccounts(node)
         let service = try NodeService(
             node, listening: peers, partners: urls, outside: outside, logger: logger)
-        let imaging = try dicom.services(files.dicom, node, logger) {
-            try accounts.person("DICOM listener", role: .radiographer, setting: "dicom.user")
-        }
-        let hl7 = try await mllp.services(files.hl7, &accounts, node, logger)
-        try await serve(service, accounts.services(imaging + hl7) + [gateway, ready], peerServer)
+        let interfaces = try await interfaces(files, accounts, node, logger)
+        try await serve(service, interfaces + [gateway, ready], peerServer)
         await keepers.shutdown()
     }
 
