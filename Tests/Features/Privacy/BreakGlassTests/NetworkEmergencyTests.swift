@@ -27,7 +27,8 @@ import Testing
         async throws -> JSONView
     {
         let opened = try await doctor.byOwnKey.post(
-            "/api/v1/emergencies", form: form.merging(["reason": "unconscious"]) { $1 })
+            "/api/v1/emergencies",
+            form: form.merging(["reason": "unconscious"]) { given, _ in given })
         try #require(opened.status == 201, "\(opened.text)")
         return try await choose(nil, in: opened.json, as: doctor, silent: silent)
     }
@@ -58,12 +59,11 @@ import Testing
             let alone = try await doctor.byOwnKey.post(
                 "/api/v1/emergencies", form: ["identifier": "AB4711", "reason": "unconscious"])
             #expect(alone.status == 400 && alone.shows("date of birth"))
-            let typed = try await doctor.byOwnKey.post(
-                "/api/v1/emergencies",
-                form: ["identifier": "AB4711", "name": "Ada", "reason": "ada-overdose"])
-            #expect(typed.status == 400 && typed.shows("life-threatening"))
 
-            let opened = try await open(["identifier": "ab4711", "name": "ada"], as: doctor)
+            let opened = try await open(
+                ["identifier": "ab4711", "name": "ada", "reason": "ada-overdose"], as: doctor)
+            let events = try net[0].node.engine.state.emergencies().map(\.entry.event.reason)
+            #expect(Set(events) == ["other"])
             #expect(texts("patients", opened) == ["Patient/own", "Patient/\(far)"])
             #expect(texts("notAsked", opened).isEmpty && opened["isOnePerson"]?.bool == false)
             let chart = try await doctor.page("/patients/own")

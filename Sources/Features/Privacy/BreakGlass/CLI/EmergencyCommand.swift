@@ -50,8 +50,6 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
 
     @OptionGroup var signing: SigningOptions
 
-    func validate() throws { try LedgerArgument.checkReason(reason, among: .breakGlass) }
-
     func run() async throws {
         let parts = identifier.split(
             separator: "|", maxSplits: 1, omittingEmptySubsequences: false

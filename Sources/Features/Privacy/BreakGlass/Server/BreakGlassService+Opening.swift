@@ -33,7 +33,8 @@ extension BreakGlassService {
     /// Opens a patient's records to the caller for a day.
     ///
     /// - Parameters:
-    ///   - reason: one of `ReasonCodes.breakGlass`, which is recorded on the ledger.
+    ///   - reason: recorded on the ledger. One that `ReasonCodes.breakGlass` lacks becomes `other`,
+    ///     since a wrong word must not delay an emergency.
     ///   - custodian: the only member to ask, which may be this one; `nil` for all care providers.
     /// - Throws: `NodeError`: `badRequest`, or `storageFull` if no journal can store the event.
     package func breakGlass(
@@ -53,7 +54,7 @@ extension BreakGlassService {
         let start = ContinuousClock.now
         let others = try wanted.patientID == nil ? membersToAsk(custodian) : []
         var event = WireBreakGlass()
-        event.reason = reason
+        event.reason = ReasonCodes.breakGlass.codes.contains(reason) ? reason : "other"
         event.atMs = groups.reserveTime(of: caller.person, nowMs: clock())
         let only = custodian == nil ? nil : others.first
         let first = try await record(event, wanted, asking: only, by: caller)
@@ -105,7 +106,11 @@ extension BreakGlassService {
     ///
     /// - Throws: `NodeError.badRequest`.
     package static func require(_ wanted: WireWantedPatient, reason: String) throws {
-        try StatedReason(reason, among: .breakGlass).requireListed()
+        guard LedgerCore.Name.isValid(reason) else {
+            throw NodeError(
+                .badRequest, "the reason is not a valid code",
+                hint: "give one of: \(ReasonCodes.breakGlass.text)")
+        }
         try wanted.requireValid()
         guard wanted.isConfirmed || wanted.patientID != nil else {
             throw NodeError(
