@@ -293,13 +293,14 @@ struct LaterConsentTests {
     }
 
     /// A node restored from an older backup may stop before it has processed the newer blocks. Its
-    /// next start finds the consents in them.
-    @Test func startDetectsConsentTermsLostSinceTheBackup() async throws {
+    /// next start finds the objections in them, and closes their signers' charts.
+    @Test func anObjectionLostInARestoreClosesTheChartUntilItIsEnded() async throws {
         let folder = try TestFolder()
         var test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
         let ada = try await Speaking(.patient, at: hospital)
         try await hospital.put("Patient", "41", ada.identifier)
+        try await hospital.put("Patient", "42")
         let backupMs = TestNode.clock()
         var objection = ConsentDraft()
         objection.forbids = true
@@ -313,6 +314,14 @@ struct LaterConsentTests {
             Array("\(backupMs)\n".utf8), to: test.directory.restored, mode: 0o600)
         test = try await TestNode(folder.path)
         #expect(test.node.access.shares.lost == [said])
+        let restored = try SharingParty(test.node, test.caller)
+        let doctor = Viewer(test.node, [.practitioner], person: test.caller.person)
+        #expect(try await doctor.refusal("Patient/41")?.code == .notFound)
+        #expect(try await doctor.refusal("Patient/42") == nil)
+        #expect(
+            try await test.node.access.consents.all(of: "41", for: ada.person).map(\.id) == [said])
+        _ = try await Speaking(ada, at: restored).give(.end(said, reason: "withdrawn"))
+        try await Self.wait("he reads again", for: [doctor], ["Patient/41"], areRead: true)
         try await test.stop()
     }
 

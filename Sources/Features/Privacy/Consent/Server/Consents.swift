@@ -26,7 +26,7 @@ package final class Consents: Sendable {
 
     let access: AccessControl
     let records: Records
-    private let rules: RuleTable
+    let rules: RuleTable
     let shares: ShareTable
     let clock: @Sendable () -> UInt64
 
@@ -148,7 +148,10 @@ package final class Consents: Sendable {
         let isOfficer = reader?.caller.roles.contains(.privacyOfficer) == true
         let (speaker, patient) = try await speaker(person, for: subject, isOfficer: isOfficer)
         let patients = try [patient] + records.index.merged(with: patient).map(\.row)
-        return try patients.flatMap { given(about: $0.record) }.compactMap { id in
+        let lost = try patients.flatMap(lost(about:)).filter {
+            isOfficer || Identifier($0.basis.opener) == person
+        }
+        let kept = try patients.flatMap { given(about: $0.record) }.compactMap { id -> Known? in
             guard let basis = try records.state.basis(id), !basis.isOver(atMs: clock()),
                 !merges.hasLapsed(id),
                 Capacity.patient.kinds.map(\.rawValue).contains(basis.opened.kind),
@@ -164,6 +167,7 @@ package final class Consents: Sendable {
                 id: id, draft: draft, reference: patient.reference, basis: basis,
                 isVoid: rules.isVoid(id))
         }
+        return kept + lost
     }
 
     /// The ids of the consents, objections and duties for a Patient record.
@@ -232,8 +236,10 @@ package final class Consents: Sendable {
         for source in try rules.sources().subtracting(sources) {
             if try own(source) != nil { try rules.remove(source) }
         }
-        for id in records.index.lost.consents where try own(id)?.isOver(atMs: now) == false {
+        for id in records.index.lost.consents {
+            guard let basis = try own(id), !basis.isOver(atMs: now) else { continue }
             shares.lose(id, true)
+            try close(for: id, basis)
         }
     }
 
@@ -294,13 +300,14 @@ package final class Consents: Sendable {
     }
 
     /// Records that this node lacks the terms of a consent or objection. It was signed after the
-    /// backup from which the node was restored, so its patient is unknown.
+    /// backup from which the node was restored.
     func miss(_ id: Digest, _ basis: WireBasisState) throws {
         // A share that is over, as after its member's removal, needs no terms.
         let isDone = try records.state.share(id)?.isOver(atMs: clock()) ?? false
         guard basis.opened.isPatientsWord, !isDone else { return }
         try records.index.lost.note(consent: id)
         shares.lose(id, true)
+        try close(for: id, basis)
     }
 
     /// Whether a basis was signed after the backup that this node was restored from, and has no
