@@ -1,3 +1,4 @@
+import CivilTime
 import FHIR
 import LedgerCore
 package import RecordStore
@@ -22,7 +23,7 @@ package struct RecordWording: Sendable {
         "Procedure", "ServiceRequest",
     ]
     /// A consultation stores its note and its entries within this time.
-    private static let togetherMs: Int64 = 60_000
+    private static let togetherMs = Duration.minutes(1).signedMs
     /// A shorter name is part of too many texts.
     private static let nameBytesMin = 3
 

@@ -136,14 +136,16 @@ import VaultSharing
     }
 
     private func withholdNotes(_ stage: Stage) async throws {
+        // The other steps come close to the plan's limit of claims for one day.
+        let day = "2025-04-01"
         try await stage.condition("noted")
-        let first = try await stage.submit("N", citing: "noted")
+        let first = try await stage.submit("N", citing: "noted", on: day)
         #expect(try stage.insurerHas("Condition", "noted"))
         try await stage.hospital.put(
             "Condition", "noted",
             #","subject":{"reference":"Patient/41"},"note":[{"text":"seropositiva"}]"#)
         try await stage.insurerLoses("Condition", "noted")
-        let second = try await stage.submit("O", citing: "noted")
+        let second = try await stage.submit("O", citing: "noted", on: day)
         #expect(second.disposition.contains("Condition/noted (notes, files or unknown terms"))
         for claim in [first, second] {
             #expect(try await !stage.officer.get(claim.path).shows("seropositiva"))
@@ -151,7 +153,8 @@ import VaultSharing
 
         let reason = #","reasonCode":[{"text":"\#(String(repeating: "Entzug ", count: 20))x"}]"#
         try await stage.hospital.put("Encounter", "worded", Stage.visit(of: "41") + reason)
-        let visit = try await stage.submit(Stage.claim(Stage.line("P", "1"), visit: "worded"))
+        let visit = try await stage.submit(
+            Stage.claim(Stage.line("P", "1", on: day), visit: "worded"))
         #expect(visit.codes.first == "approved")
         #expect(try !stage.insurerHas("Encounter", "worded"))
 

@@ -24,10 +24,12 @@ extension InsuranceStage {
                 + (meta ?? ""))
     }
 
-    func submit(_ code: String, citing condition: String) async throws -> ClaimAnswer {
+    func submit(_ code: String, citing condition: String, on day: String = "2025-03-01")
+        async throws -> ClaimAnswer
+    {
         let cited = #"{"sequence":1,"diagnosisReference":{"reference":"Condition/\#(condition)"}}"#
         return try await submit(
-            Self.claim(Self.line(code, "1"), more: #","diagnosis":[\#(cited)]"#))
+            Self.claim(Self.line(code, "1", on: day), more: #","diagnosis":[\#(cited)]"#))
     }
 
     /// One of the hospital's records.
