@@ -21,6 +21,8 @@ from trees import NOTHING, domain, root_from, state_root, tagged, u32
 from versions import Versions
 
 ETCD_KEY = b"z\x07membersetcd"
+FIRST_OFFICER_KEY = b"z\x06peopleo"
+OFFICER = "privacy-officer"
 KINDS = ("hospital", "practice", "pharmacy", "laboratory", "insurer", "manufacturer", "research")
 
 
@@ -34,6 +36,7 @@ class Ledger:
         self.members, self.nodes, self.people, self.keys = {}, {}, {}, {}
         self.enrolled_ms, self.staff_ms = {}, {}
         self.authorities, self.releasers = {}, {}
+        self.first_officers: dict[bytes, bytes] = {}
         self.accepted, self.height = set(), 1
         self.approvals = Approvals(self)
         self.versions = Versions(genesis.body.contracts)
@@ -61,6 +64,8 @@ class Ledger:
         if self.consensus.endpoints:
             etcd = new("EtcdState", endpoints=self.consensus.endpoints)
             entries.append((ETCD_KEY, encode(etcd)))
+        for member, person in self.first_officers.items():
+            entries.append((FIRST_OFFICER_KEY + member, b"\x0a\x10" + person))
         entries.sort()
         written = b"".join(u32(len(k)) + k + u32(len(v)) + v for k, v in entries)
         created = self.genesis.body.created_ms
@@ -90,6 +95,15 @@ class Ledger:
         for person in people:
             self.enrol(person)
         demand(state.administrators > 0, "no administrator")
+        officers = [person for person in people if OFFICER in person.roles]
+        if member.kind and len(officers) == 1 and "administrator" in officers[0].roles:
+            self.first_officers[member.id] = officers[0].id
+
+    def appoint(self, roles: list[str], member: bytes) -> None:
+        """Takes the officer's role from the first administrator, before anybody is given it."""
+        if OFFICER in roles and member in self.first_officers:
+            first = self.people[self.first_officers.pop(member)]
+            first.roles = [role for role in first.roles if role != OFFICER]
 
     def takes_part(self, member):
         return member in self.members and not self.members[member].until
@@ -114,6 +128,7 @@ class Ledger:
         demand(person.member in self.members and person.id not in self.people, "person")
         demand(person.id not in self.nodes or not people.guards(self), "person")
         demand(all(role in self.parameters.roles for role in person.roles), "role")
+        self.appoint(person.roles, person.member)
         ids = [self.add_key(key, person=person.id) for key in person.keys]
         state = new("PersonState", member=person.member, roles=sorted(person.roles))
         state.keys = sorted(ids)

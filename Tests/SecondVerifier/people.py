@@ -224,6 +224,7 @@ def _change(ledger, command, change, person):
     if command.revoke_key is not None:
         _revoke_key(ledger, person, change.key)
     elif command.grant_role is not None:
+        ledger.appoint([change.role], person.member)
         known = change.role in ledger.parameters.roles
         demand(known and change.role not in person.roles, "role")
         person.roles = sorted(person.roles + [change.role])
