@@ -12,7 +12,7 @@ import Proofs
 import RecordStore
 import struct LedgerCore.Digest
 
-/// A node whose administrator is its privacy officer, too.
+/// A node whose administrator is its privacy officer too, and has opened all charts to its staff.
 struct ErasureStage: Sendable {
     let node: TestNode
     let authoring: Authoring
@@ -29,7 +29,8 @@ struct ErasureStage: Sendable {
             $0.grantRole.role = Role.privacyOfficer.rawValue
         }
         // Granted already where the folder is opened again.
-        _ = await authoring.submit([officer])
+        guard await authoring.submit([officer]) == [nil] else { return }
+        try await demand { $0.needsRelationship = false }
     }
 
     var records: Records { node.node.records }

@@ -83,6 +83,37 @@ struct SharingParty: Sendable {
 
     struct Refused: Error { let reason: String }
 
+    /// Lets every clinician read every chart. The administrator is the privacy officer for that
+    /// alone.
+    func openAllCharts(nowMs: UInt64 = TestNode.clock()) async throws {
+        let role = Role.privacyOfficer.rawValue
+        var policy = try records.state.accessPolicy(of: member)
+        policy.needsRelationship = false
+        for (contract, command) in [
+            ("people", PeopleCommand.grantRole(person: wallet.person, role: role).bytes),
+            ("basis", ConsentContractCommand.policy(policy).bytes),
+            ("people", PeopleCommand.revokeRole(person: wallet.person, role: role).bytes),
+        ] {
+            _ = try await stamp(contract, command, nowMs: nowMs)
+        }
+    }
+
+    /// The member as a new registration clerk writes for it, so that its administrator does not
+    /// treat the patients who are registered.
+    func clerk() async throws -> SharingParty {
+        var random = SystemRandomNumberGenerator()
+        let person = Identifier(using: &random)
+        let enrolment = PeopleCommand.enrol(
+            person: person, member: member, keys: [], roles: [Role.registrationClerk.rawValue])
+        _ = try await stamp("people", enrolment.bytes)
+        return try SharingParty(
+            node,
+            Caller(
+                person: person, member: member, roles: [.registrationClerk], tier: .bearer,
+                key: nil,
+                evidence: .zero))
+    }
+
     /// Shares a patient's records, or some of them.
     func share(
         _ subject: String, _ records: [String] = [], with other: Identifier, untilMs: UInt64 = 0

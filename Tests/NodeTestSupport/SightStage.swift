@@ -102,8 +102,9 @@ extension ErasureStage {
     }
 
     /// Keeps a file; gives its id.
-    func file() async throws -> String {
-        let upload = try FileUpload(records, mediaType: "text/plain", node.request())
+    func file(by author: Caller? = nil) async throws -> String {
+        let request = author.map { WriteRequest(caller: $0, reader: nil) } ?? node.request()
+        let upload = try FileUpload(records, mediaType: "text/plain", request)
         try await upload.append([1, 2, 3])
         return try required(try await upload.finish().row).fhirID
     }

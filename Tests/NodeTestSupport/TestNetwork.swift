@@ -59,7 +59,13 @@ struct TestNetwork: Sendable {
             for name in names { try await network.add(name, configure) }
             try await network.connect()
             if !hasDefaultPolicy {
-                for member in network.members { try await member.administrator.openAllCharts() }
+                for member in network.members {
+                    // On etcd, even a lone node is offline until its watch has begun.
+                    try await network.eventually("the node can write") {
+                        member.node.engine.ordering.isConnected
+                    }
+                    try await member.party.openAllCharts(nowMs: network.nowMs)
+                }
                 try await network.agree()
             }
             try await body(network)

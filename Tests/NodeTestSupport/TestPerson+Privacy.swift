@@ -64,14 +64,6 @@ extension TestPerson {
         _ = try await stamp("basis", ConsentContractCommand.policy(policy).bytes)
     }
 
-    /// As an administrator, who is the privacy officer for that alone.
-    func openAllCharts() async throws {
-        let role = Role.privacyOfficer.rawValue
-        try await stamp("people", PeopleCommand.grantRole(person: id, role: role).bytes)
-        try await setPolicy(treatingOnly: false)
-        try await stamp("people", PeopleCommand.revokeRole(person: id, role: role).bytes)
-    }
-
     func label(_ type: String, _ id: String, as code: String) async throws {
         _ = try await member.node.access.relabel(
             type: type, id: id, as: Choice(names: [code]), by: caller)

@@ -21,7 +21,7 @@ extension RecordReader {
     /// A copy for a search by name or number, in which a clinician finds the chart to open.
     package func forFinding() -> RecordReader { mayOpenCharts ? forRegistration() : self }
 
-    /// What a reason would open of a local Patient's chart, whatever it contains; `nil` for nothing.
+    /// What a reason would open of a local Patient's chart, whatever it has; `nil` for nothing.
     package func closure(of patient: VersionRow) throws -> Closure? {
         guard mayOpenCharts, let data = try records.index.found(record: patient.record)?.data,
             data.share == nil, let subject = data.subject, !request.own.contains(subject)
@@ -58,6 +58,16 @@ extension RecordReader {
         }
         // Its audit event has the reason.
         _ = try require(.read, type: "Patient", id: id)
+    }
+
+    /// The error for a record that is absent, or hidden in a way that must not show.
+    func absence(_ type: String, _ id: String) throws -> NodeError {
+        let error = try records.state.missing(type, id)
+        guard type == "Patient", error.code == .notFound, mayOpenCharts else { return error }
+        return NodeError(
+            .notFound, error.message,
+            hint:
+                "if you do not treat this patient, search in the console or run `cairn open-chart`")
     }
 
     /// Whether the caller wrote a record's current version lately, and so may read it back.

@@ -189,11 +189,11 @@ package struct RecordReader: Sendable {
         guard let found = try records.index.found(type: type, fhirID: id) else {
             trail.add(AccessNote(.refusal, of: nil, nil))
             try requireScope(request.interactions, type)
-            throw try records.state.missing(type, id)
+            throw try absence(type, id)
         }
         guard try authorize(operation == .export ? .export : .opening, found, operation) else {
             try requireScope(request.interactions, type)
-            let missing = try withholding(of: found.row) ?? records.state.missing(type, id)
+            let missing = try withholding(of: found.row) ?? absence(type, id)
             throw try awaitsLease(found, operation)
                 ? leaseError ?? sensitiveLeaseError ?? missing : missing
         }

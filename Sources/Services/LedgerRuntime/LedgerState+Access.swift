@@ -49,7 +49,8 @@ extension LedgerState {
     package func accessPolicy(of member: Identifier) throws -> WireAccessPolicy {
         let chosen = try value(.accessPolicy(of: member), as: WireAccessPolicy.self)
         var policy = chosen ?? WireAccessPolicy()
-        if chosen == nil {
+        // The oldest ledgers have no way to choose until their contracts are activated.
+        if chosen == nil, try ContractVersions.isActive(Contracts.Name.basis.rawValue, 1, overlay) {
             let kind = try overlay.kind(of: member) ?? .unspecified
             policy.needsRelationship = kind.treatsPatients || kind == .unspecified
         }

@@ -82,7 +82,10 @@ import Testing
             #expect(try CareProviders.all(node.engine.state.overlay) == [])
             let first = try #require(
                 joining.membership.admit.people.first.flatMap { Identifier($0.id) })
-            #expect(try node.people.person(first)?.roles == ["administrator", "insurer-officer"])
+            #expect(
+                try node.people.person(first)?.roles == [
+                    "administrator", "insurer-officer", "privacy-officer",
+                ])
             #expect(try await administrator.get("/members/kind").status == 409)
         }
     }

@@ -263,6 +263,7 @@ extension TestServer {
         command.enrol.person.member = node.identity.member.bytes.field
         command.enrol.person.keys = try key.map { [try $0.signingKey.publicKey().wire] } ?? []
         command.enrol.person.roles = roles.map(\.rawValue).sorted()
+        if roles.contains(where: Role.recordAuthors.contains) { try await openAllCharts() }
         try await govern(command)
         return person
     }

@@ -29,6 +29,9 @@ import Testing
             let stored = try await bench.client.send("PUT", "/fhir/\(path)", Data("{\(body)}".utf8))
             try #require(stored.status == 201, "\(stored)")
         }
+        let refused = try await server.run(["get", "Patient/41", "--wallet", wallet])
+        #expect(refused.stderr.contains("cairn open-chart"), "\(refused)")
+        try await run("open-chart", "41", "--reason", "cover", "--wallet", wallet)
         for _ in 0..<3 { try await run("get", "Patient/41", "--wallet", wallet) }
         try await run(
             "emergency", "4711", "--name", "Ada", "--reason", "unconscious", "--wallet", wallet)
@@ -36,8 +39,8 @@ import Testing
 
         let name = #"Ada\u{9b}2J\u{202e}B (\#(nurse.prefix(8)))"#
         let listed = try await run("access-log", "41")
-        for basis in ["own-care", "break-glass"] {
-            #expect(listed.contains("  \(name)  nurse  opening  basis: \(basis)\n"), "\(listed)")
+        for basis in ["reason: cover  basis: relationship", "basis: break-glass"] {
+            #expect(listed.contains("  \(name)  nurse  opening  \(basis)\n"), "\(listed)")
         }
         let report = try await run("access-log", "report")
         #expect(report.contains("\(name)  Patient/41  no-relationship  events: "), "\(report)")

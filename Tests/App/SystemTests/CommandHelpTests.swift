@@ -62,6 +62,8 @@ struct CommandHelpTests {
     @Test func anAdministratorIsToldWhichRoleErases() async throws {
         let bench = try await Bench.start("roles")
         let id = try await bench.create("Patient", Sample.patient(family: "Okafor"))
+        let own = try await bench.client.get("/api/v1/people/me").object["id"] as? String
+        _ = try await bench.server.run(["person", "revoke", "privacy-officer", own ?? ""])
         let result = try await bench.server.run([
             "erase", "Patient/\(id)", "--ground", "unlawful", "--out", bench.folder.path + "/cert",
         ])

@@ -42,7 +42,7 @@ struct CommandTests {
         ["wallet", "restore"],
         ["network", "status"], ["network", "usage"], ["hand-over"], ["doctor"],
         ["clock"], ["clock", "confirm"], ["backup", "verify"],
-        ["hand-over", "accept"], ["access-log", "report"],
+        ["hand-over", "accept"], ["access-log", "report"], ["open-chart"],
         ["client"], ["client", "add"], ["client", "list"], ["client", "remove"],
         ["client", "service"],
         ["receiver"], ["receiver", "list"], ["receiver", "approve"], ["receiver", "stop"],

@@ -116,12 +116,11 @@ struct ConsoleTests {
     @Test func aRefusalLeadsToTheEmergency() async throws {
         let console = try await ConsoleBench.start("refused")
         let server = console.bench.server
-        let oneself = try await console.bench.client.get("/api/v1/people/me").object
-        let own = try #require(oneself["id"] as? String)
         for command in [
-            ["grant", "privacy-officer", own], ["policy", "--treating-only"],
+            ["label", "set", "Patient/\(console.patient)", "r"],
+            ["person", "policy", "--restrict", "r"],
         ] {
-            let done = try await server.run(["person"] + command)
+            let done = try await server.run(command)
             #expect(done.exit == 0, "\(done)")
         }
         let browser = try await console.browser(width: 1_280)

@@ -34,8 +34,9 @@ import Testing
         try await doctor.tap("a[href='\(chart)/accounts']")
         try await doctor.tap("a[href='\(chart)/accounts/patient']")
         try await invite(phone, by: doctor, isPatient: true)
-        try await doctor.open("/setup", until: "5 of 11")
-        #expect(try await doctor.doneSteps() == "passkey name introduction staff patients")
+        try await doctor.open("/setup", until: "6 of 11")
+        #expect(
+            try await doctor.doneSteps() == "passkey name introduction staff sensitive patients")
         try await doctor.look("first-run-checklist-later")
         try await doctor.click("Check this node")
         try await doctor.see("are on one disk")
@@ -91,7 +92,7 @@ import Testing
 
     private func setUp(_ doctor: ConsoleDesk, _ link: String) async throws {
         try await doctor.browser.open(link)
-        try await doctor.see("0 of 11")
+        try await doctor.see("1 of 11")
         try await doctor.look("first-run-checklist")
         try await doctor.tap("#step-passkey a")
         try await doctor.tap("#make[data-ready]")
@@ -103,11 +104,11 @@ import Testing
         try await doctor.fill(["name": "Clínica del Valle"])
         try await doctor.submitAndSign()
         try await doctor.see("see it as “Clínica del Valle”")
-        #expect(try await doctor.doneSteps() == "passkey name")
+        #expect(try await doctor.doneSteps() == "passkey name sensitive")
         try await doctor.click("Add your name")
         try await doctor.fill(["name": "Dra. Elena Soto"])
         try await doctor.tap("form.form button.first")
-        try await doctor.see("3 of 11")
+        try await doctor.see("4 of 11")
     }
 
     /// Starts at the invitation's form, and ends with the guest logged in.

@@ -30,6 +30,7 @@ struct PortalStage {
             key: try #require(derived["key"] as? String), patient: own.client,
             doctor: try await hospital.client(), clinicDoctor: try await clinic.client())
         #expect(stage.person != own.person)
+        try await hospital.openAllCharts()
         try await put(stage.doctor, "Patient/h", demographics(own.person))
         try await put(stage.clinicDoctor, "Patient/c", demographics(stage.person))
         try await put(

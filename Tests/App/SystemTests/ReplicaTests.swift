@@ -172,6 +172,8 @@ struct ReplicaTests {
         let person = try #require(answer?["person"] as? String)
         let token = try await CairnBinary.run(["token"] + own).stdout
         let doctor = HTTPClient(url: two.url, token: String(token.dropLast()))
+        #expect(try await doctor.get(path).status == 404)
+        _ = try await CairnBinary.run(["open-chart", id, "--reason", "care"] + own)
         #expect(try await doctor.get(path).status == 200)
         try await member.output(
             ["consent", "refuse", id, "--for", "person:\(person)", "--witness", wallet],

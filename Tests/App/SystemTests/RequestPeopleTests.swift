@@ -24,7 +24,10 @@ struct RequestPeopleTests {
         let bench = try await Bench.start("roles")
         let me = try await bench.client.get("/api/v1/people/me").object
         let id = try #require(me["id"] as? String)
-        #expect((me["roles"] as? [String])?.sorted() == ["administrator", "practitioner"])
+        #expect(
+            (me["roles"] as? [String])?.sorted() == [
+                "administrator", "practitioner", "privacy-officer",
+            ])
         #expect(try await bench.client.get("/fhir/Patient").status == 200)
 
         let revoked = try await bench.server.run(["person", "revoke", "practitioner", id])

@@ -155,3 +155,14 @@ final class RunningServer: Sendable {
         try await child.result(timeoutSeconds: timeoutSeconds)
     }
 }
+
+extension RunningServer {
+    /// Lets every clinician read every chart. The administrator becomes a privacy officer for that.
+    func openAllCharts() async throws {
+        let own = try await client().get("/api/v1/people/me").object["id"] as? String
+        for command in [["grant", "privacy-officer", own ?? ""], ["policy", "--no-treating-only"]] {
+            let done = try await run(["person"] + command)
+            try #require(done.exit == 0, "\(done)")
+        }
+    }
+}

@@ -150,6 +150,7 @@ struct UpgradeTests {
         }
         let after = try await node.contracts()
         #expect(after.contains("people 1 to 5") && after.contains("approvals 1"), "\(after)")
+        try await node.server.openAllCharts()
         #expect(try await node.server.run(["network", "pause", "records"]).exit == 0)
         #expect(try await node.write("While").status == 503)
         #expect(try await node.server.run(["network", "resume", "records"]).exit == 0)

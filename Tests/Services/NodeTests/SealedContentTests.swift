@@ -191,7 +191,7 @@ import struct LedgerCore.Digest
             #expect(try await unread("Observation", "patient=\(ada)&_summary=count") == 0)
             // Who is told that leaves a receipt for her, though nothing else is found.
             let patient = try await node.node.records.read(type: "Patient", id: ada, for: .rule)
-            let nurse = Viewer(node.node, [.nurse])
+            let nurse = Viewer(node.node, [.nurse], person: node.caller.person)
             #expect(try await nurse.search("Observation", "patient=\(ada)&code=1").total == 0)
             #expect(nurse.notes.all.last?.map(\.subject) == [patient.sidecar.patient])
             // An index that is built anew says the same.

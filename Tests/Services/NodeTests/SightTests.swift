@@ -330,9 +330,10 @@ struct SightTests {
             let item = SubmittedItem(
                 intentBytes: intent, stamps: [stamp], contents: [], idempotencyKey: nil)
             #expect(await stage.authoring.submit([item]) == [nil])
-            let author = stage.node.caller.person
-            let colleague = Viewer(stage.node.node, [.nurse], person: author)
-            let fresh = try await stage.file()
+            let party = try SharingParty(stage.node.node, stage.node.caller)
+            let author = try await party.clerk().caller
+            let colleague = Viewer(stage.node.node, [.nurse], person: author.person)
+            let fresh = try await stage.file(by: author)
             #expect(try await colleague.refusal("Binary/\(fresh)") == nil)
             #expect(try await nurse.refusal("Binary/\(fresh)")?.code == .notFound)
             #expect(try await colleague.search("Patient").total == 0)

@@ -228,7 +228,7 @@ struct LinkTests {
         let nodes = try await TwoNodes(sharing: model)
         let (hospital, clinic) = try await nodes.parties()
         let maren = try await Speaking(.patient, at: hospital)
-        let record = try await hospital.register("h", identifier: maren.personIdentifier)
+        let record = try await hospital.clerk().register("h", identifier: maren.personIdentifier)
         let patient = try await hospital.reader.patients.show(patient: "h").patient
         func answer(isRequest: Bool = false) async throws -> String? {
             try await MatchResponder(links: hospital.reader.access.links)

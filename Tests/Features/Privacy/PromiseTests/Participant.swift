@@ -215,7 +215,7 @@ struct Participant: Sendable {
         .init(AuditReportsFeature.self, stores: ["access-limits"]) {
             $0.paths += [
                 "/patients/\($0.ada)/access", "/patients/\($0.ada)/access/list",
-                "/fhir/AuditEvent?patient=\($0.ada)",
+                "/fhir/AuditEvent?patient=\($0.ada)", "/chart-openings/\($0.ada)",
             ]
         },
         .init(ErasureFeature.self, stores: ["erased-patients"]) {

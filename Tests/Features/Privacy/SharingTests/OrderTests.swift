@@ -57,6 +57,7 @@ struct OrderTests {
         let other = try await laboratory.put("Observation", "y", Self.finding("Patient/\(patient)"))
         let late = try await laboratory.put("Observation", "x", Self.finding("Patient/\(patient)"))
         try await arrives("Observation/\(late)")
+        try await hospital.openAllCharts()
         let colleague = Viewer(hospital.node, [.practitioner])
         #expect(try await colleague.refusal("Observation/\(result)") == nil)
         #expect(try await colleague.search("Observation", "patient=41").total == 3)
@@ -117,6 +118,7 @@ struct OrderTests {
             try await doctor.refusal("MedicationDispense/\(dispensed)") == nil
         }
         #expect(try await doctor.search("MedicationDispense", "patient=41").total == 1)
+        try await hospital.openAllCharts()
         let colleague = Viewer(hospital.node, [.practitioner])
         #expect(try await colleague.refusal("MedicationDispense/\(dispensed)") == nil)
         _ = try await prescribe("stopped")

@@ -19,7 +19,8 @@ struct SharingModelTests {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path, configure: { $0.founding.sharing = model })
         let hospital = try SharingParty(test.node, test.caller)
-        for id in ["treated", "other"] { try await hospital.put("Patient", id) }
+        let clerk = try await hospital.clerk()
+        for id in ["treated", "other"] { try await clerk.put("Patient", id) }
         func visit(_ status: String) async throws {
             try await hospital.put(
                 "Encounter", "visit",

@@ -21,7 +21,8 @@ struct ReadReport: Codable {
         let lastMs: UInt64
 
         var line: String {
-            "\(AccessText.person(person, name: personName)) opened \(patient ?? "an erased chart"), "
+            let reader = AccessText.person(person, name: personName)
+            return "\(reader) opened \(patient ?? "an erased chart"), "
                 + "last on \(FHIRTime.minute(Int64(clamping: lastMs))). \(reason.sentence)"
         }
     }
