@@ -1,4 +1,5 @@
 import Foundation
+import Testing
 import Synchronization
 
 /// `cairn serve` on a free port of this machine. It is killed when nobody holds it any more.
