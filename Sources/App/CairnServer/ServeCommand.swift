@@ -167,14 +167,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let protection = try StartProtection(
             directory, reach: .init(plan, others: [peers.listen] + files.addresses))
         base.directory = protection.directory
-        let hasJoined: Bool
-        do {
-            let joining = joinRun(peers, protection.directory)
-            if let leader { try joining.move(to: leader) }
-            hasJoined = try await joining.run(link)
-        } catch let error as NodeError {
-            throw ServeCommand.failure(error)
-        }
+        let hasJoined = try await join(link, following: leader, peers, protection.directory)
         let keepers = FragmentClients(hosts: peers.hosts)
         let node = try await openNode(settings, base) {
             $0.fragmentPeers = keepers.peers
@@ -305,13 +298,23 @@ package struct ServeCommand: AsyncParsableCommand {
         }
     }
 
-    private func joinRun(_ peers: PeerListening, _ directory: DataDirectory) -> JoinRun {
+    /// - Returns: whether the member was admitted during this start.
+    private func join(
+        _ link: JoinLink?, following leader: HTTPURL?, _ peers: PeerListening,
+        _ directory: DataDirectory
+    ) async throws -> Bool {
         let asks = passphrase
-        return JoinRun(
+        let joining = JoinRun(
             directory: directory, member: member ?? "Member",
             hosts: peers.hosts, snapshot: snapshot,
             passphrase: { asks ? try WalletOpening.newPassphrase() : nil },
             jurisdiction: { [hosting] in try hosting.country() })
+        do {
+            if let leader { try joining.move(to: leader) }
+            return try await joining.run(link)
+        } catch let error as NodeError {
+            throw ServeCommand.failure(error)
+        }
     }
 
     private func nodeConfiguration(

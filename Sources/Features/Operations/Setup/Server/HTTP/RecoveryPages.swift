@@ -67,8 +67,8 @@ struct RecoveryPages: RouteHandler {
         }
         let field = Field(
             "folder", "Folder", isRequired: true,
-            hint: "An empty folder on another disk or a network share, as the node's machine "
-                + "names it, such as /mnt/backup/cairn.")
+            hint: "The full path, on the node's machine, of an empty folder on another disk or a "
+                + "network share.")
         let form = Form(
             "Set up a backup", action: "/setup/backup", fields: [field], button: "Start the backup",
             cancel: "/setup")
