@@ -39,7 +39,8 @@ extension Loader {
         while let work = reader.next() {
             try Task.checkCancellation()
             guard let version = ExportedVersion(work), !version.isDeletion,
-                let type = version.resource.resourceType
+                let type = version.resource.resourceType,
+                version.resource["id"]?.string.map(ReferenceTarget.isID) == true
             else { continue }
             if survey.isRepeated(version.target), !options.overwrites {
                 if repeated[version.target, default: []].contains(where: version.source.contradicts)
