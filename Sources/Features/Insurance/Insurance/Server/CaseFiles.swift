@@ -114,20 +114,24 @@ struct Citation: Codable, Sendable {
 
 /// The records that a provider shares for a claim.
 struct Evidence: Codable, Sendable {
-    /// When a visit took place, by its provider's word. A typed reason keeps the Encounter back,
-    /// and must not have each such claim flagged as citing no visit.
-    struct Visit: Codable, Sendable {
-        let status, start, end: String?
+    /// When a visit or a dispense took place, by its provider's word. A typed reason keeps the
+    /// record back, and must not have each such claim flagged as citing none.
+    struct Outline: Codable, Sendable {
+        static let types = ["Encounter", "MedicationDispense"]
 
-        init(_ encounter: JSONView) {
-            status = encounter["status"]?.string
-            start = encounter["period"]?["start"]?.string
-            end = encounter["period"]?["end"]?.string
+        let type, status, start, end, handedOver: String?
+
+        init(_ resource: JSONView) {
+            type = resource.resourceType
+            status = resource["status"]?.string
+            start = resource["period"]?["start"]?.string
+            end = resource["period"]?["end"]?.string
+            handedOver = resource["whenHandedOver"]?.string
         }
 
-        var encounter: JSONObject {
+        var resource: JSONObject {
             JSONObject([
-                "resourceType": "Encounter", "status": status,
+                "resourceType": type, "status": status, "whenHandedOver": handedOver,
                 "period": JSONObject(["start": start, "end": end]),
             ])
         }
@@ -138,7 +142,7 @@ struct Evidence: Codable, Sendable {
     var cited: [Citation] = []
     /// The ids of the shares that deliver these records.
     var shares: [String] = []
-    var visits: [Visit]?
+    var outlines: [Outline]?
 
     var all: [Citation] { cited + [claim].compactMap { $0 } }
 }

@@ -56,7 +56,7 @@ struct CitedCopies: InsurancePart {
         guard !ledger.isOwn(entry.member) else { return now }
         _ = try await awaitCopies(now, of: entry)
         now.claim = now.claim ?? sent.claim
-        now.visits = now.visits ?? sent.visits
+        now.outlines = now.outlines ?? sent.outlines
         now.cited += sent.cited.filter { old in !now.cited.contains { $0.record == old.record } }
         return now
     }
@@ -86,7 +86,7 @@ struct CitedCopies: InsurancePart {
         for citation in evidence.cited {
             if let one = try await open(citation) { all.append(one) }
         }
-        return try all + (evidence.visits ?? []).map { try $0.encounter.parsed() }
+        return try all + (evidence.outlines ?? []).map { try $0.resource.parsed() }
     }
 
     /// The Claim, or else its bill, and the cited records, as an officer may read them now. Each

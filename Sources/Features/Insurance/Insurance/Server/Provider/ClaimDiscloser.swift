@@ -9,8 +9,8 @@ struct Selection {
     /// The cited records that may be disclosed, and the Claim if it is more than its bill.
     var permitted: [FoundRecord] = []
     var withheld: [WithheldRecord] = []
-    /// The cited visits that are withheld only for their text.
-    var visits: [Evidence.Visit] = []
+    /// The cited visits and dispenses that are withheld only for their text.
+    var outlines: [Evidence.Outline] = []
 
     /// Whether not even the bill may be disclosed.
     var isHeld: Bool { withheld.contains { $0.reason == .billNotPermitted } }
@@ -115,9 +115,9 @@ struct ClaimDiscloser: InsurancePart {
                 let isUnclassified = obstacle == .unclassified
                 selection.withheld.append(
                     .init(reference, isUnclassified ? .unclassified : refusal))
-                if isUnclassified, found.row.type == "Encounter" {
-                    let visit = try await records.open(found.row, for: .rule).parsed()
-                    selection.visits.append(Evidence.Visit(visit))
+                if isUnclassified, Evidence.Outline.types.contains(found.row.type) {
+                    let resource = try await records.open(found.row, for: .rule).parsed()
+                    selection.outlines.append(Evidence.Outline(resource))
                 }
             } else if found.row.record == record.row.record, let cause = selection.withheld.first {
                 // Withhold the Claim too, since it may describe a withheld record that it cites.
@@ -179,7 +179,7 @@ struct ClaimDiscloser: InsurancePart {
     /// Shares the permitted records. One already shared for another claim is not shared again.
     func disclose(_ selection: Selection, for entry: WireInsuranceEntry) async throws -> Evidence {
         var evidence = Evidence()
-        evidence.visits = selection.visits.isEmpty ? nil : selection.visits
+        evidence.outlines = selection.outlines.isEmpty ? nil : selection.outlines
         var shared = selection.permitted
         if !ledger.isOwn(entry.insurer) {
             var covered = Set<Identifier>()
