@@ -28,7 +28,7 @@ extension ConsoleHandler {
         let members = try MemberNames(node)
         let interpret = try interpreting(for: stored)
         async let located = reader.missing.members(asking: row.record)
-        async let summary = Summary(of: row.record, in: reader.forPeople())
+        async let summary = Summary(of: row.record, in: reader.forChart(of: row).forPeople())
         let treats = try caller.roles.contains(where: Permissions.treating.contains)
         let results = try await ChartResults(
             of: row.record, reader, source: treats ? resultSource : nil, interpret: interpret)

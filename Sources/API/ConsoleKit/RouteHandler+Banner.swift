@@ -26,6 +26,12 @@ extension RouteHandler {
             let subjects = try namedSubjects(reader)
             guard let subject = subjects.first else { return nil }
             let row = try records.index.records(ofSubject: subject, type: "Patient").first
+            if let id = row?.fhirID, try reader.needsReason(forPatient: id) {
+                let patient = try await reader.forFinding().read(type: "Patient", id: id).parsed()
+                let name = patient["name"]?.humanName ?? localized("Patient \(id)")
+                let detail = Person.line(patient, today: FHIRTime.date(Int64(clamping: clock())))
+                return { $0.nameBanner(name, detail: detail) }
+            }
             guard let row, try reader.referenced(type: "Patient", id: row.fhirID) != nil else {
                 return warning(
                     localized("This patient's details and allergies are not available to you."))

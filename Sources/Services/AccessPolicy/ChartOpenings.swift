@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// The list is closed, because audit events outlast an erasure and must hold no typed text.
 package enum OpeningReason: String, CaseIterable, Codable, Sendable {
-    case care, cover, advice
+    case care, prescribing, cover, advice
     case followUp = "follow-up"
     case enquiry, review
 

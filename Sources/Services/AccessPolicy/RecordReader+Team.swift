@@ -35,6 +35,28 @@ extension RecordReader {
         return try treats(isNamed: true) ? nil : treats(isNamed: false) ? .sensitive : .whole
     }
 
+    /// A copy for a page about one patient, which knows whether the caller is named in her care.
+    package func forChart(of patient: VersionRow) throws -> RecordReader {
+        var reader = self
+        reader.isNamedInCare =
+            try mayOpenCharts && records.index.found(record: patient.record)?.data.share == nil
+            && closure(of: patient) == nil
+        return reader
+    }
+
+    /// Whether the member's policy may hide some of a patient's records from a member of its staff.
+    package var isLimitedByPolicy: Bool {
+        caller.isStaff
+            && (environment.needsRelationship && !isNamedInCare || !environment.restricted.isEmpty)
+    }
+
+    /// Opens the rest of a chart to a doctor who checks a medicine against it, since a pregnancy or
+    /// an HIV medicine must not be missed. The prescription would name them in any case.
+    package func openForPrescribing(_ patient: VersionRow) throws {
+        guard caller.roles.contains(.practitioner), try closure(of: patient) != nil else { return }
+        try openChart(ofPatient: patient.fhirID, because: .prescribing)
+    }
+
     /// Whether the caller can read a Patient only after giving a reason.
     package func needsReason(forPatient id: String) throws -> Bool {
         guard mayOpenCharts, let found = try records.index.found(type: "Patient", fhirID: id),
@@ -72,7 +94,10 @@ extension RecordReader {
 
     /// Whether the caller wrote a record's current version lately, and so may read it back.
     func isOwnEntry(_ row: VersionRow) throws -> Bool {
-        guard environment.needsRelationship, caller.member == access.member,
+        // The desks change these without being shown what they are about.
+        let isPassedOn =
+            row.version > 1 && ["Appointment", "Encounter", "Invoice"].contains(row.type)
+        guard environment.needsRelationship, caller.member == access.member, !isPassedOn,
             try row.lastUpdatedMs + Int64(clamping: access.treatmentMs)
                 >= Int64(clamping: access.clock())
         else { return false }

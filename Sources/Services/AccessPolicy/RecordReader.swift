@@ -54,6 +54,8 @@ package struct RecordReader: Sendable {
     var registers = false
     /// Whether all patients' ordinary records are readable without one, for recall lists.
     var recalls = false
+    /// Whether the caller is known to be named in the care of the one patient whom it is used for.
+    var isNamedInCare = false
     /// The decision steps that apply to the caller.
     var steps = AccessStep.allCases
     /// Set if what is read goes to a `Receiver`.
@@ -91,10 +93,7 @@ package struct RecordReader: Sendable {
     /// member's policy. Objections do not count, since they must leave no trace.
     package func mayLack(_ type: String) -> Bool {
         rolesHide(type) || withheldCopies != nil || request.caller.scope != nil
-            || !request.unseen.isEmpty
-            || caller.isStaff
-                && (environment.needsRelationship || !environment.restricted.isEmpty
-                    || isLimitedByRole)
+            || !request.unseen.isEmpty || isLimitedByPolicy || isLimitedByRole
     }
 
     // MARK: Collaborators

@@ -3,7 +3,8 @@ import LedgerRuntime
 import NodeSupport
 import Synchronization
 
-/// Finds a member's only person with a clinical role, who treats all its patients.
+/// Finds who treats all of a member's patients: its only doctor or, without one, its only person
+/// with a clinical role.
 final class SoleClinician: Sendable {
     private let member: Identifier
     private let directory: DataDirectory
@@ -26,7 +27,9 @@ final class SoleClinician: Sendable {
             $0.member == member && $0.knownRoles.contains(where: \.isClinical)
                 && (hasSignOn || !$0.entry.keys.isEmpty || $0.entry.hadKeys)
         }
-        let person = clinicians.count == 1 ? clinicians.first?.id : nil
+        let doctors = clinicians.filter { $0.knownRoles.contains(.practitioner) }
+        let candidates = doctors.isEmpty ? clinicians : doctors
+        let person = candidates.count == 1 ? candidates.first?.id : nil
         known.withLock { $0 = (changes, person) }
         return person
     }

@@ -106,10 +106,14 @@ extension RecordIndex {
                 return true
             }
             return try entries.contains { entry in
-                guard entry.parameter == "general-practitioner",
-                    case .reference(let type?, let id) = entry.value, type != "Organization"
-                else { return false }
-                return try isMeant(person, by: .record(type: type, id: id), atMs: ms)
+                switch (entry.parameter, entry.value) {
+                case ("general-practitioner", .reference(let type?, let id)):
+                    try type != "Organization"
+                        && isMeant(person, by: .record(type: type, id: id), atMs: ms)
+                case ("general-practitioner:identifier", .token(Records.personSystem, let id)):
+                    id == "\(person)"
+                default: false
+                }
             }
         }
         return try row.flatMap { try places(of: $0.record).first?.place.transaction }

@@ -1,6 +1,6 @@
 import Foundation
-import Testing
 import Synchronization
+import Testing
 
 /// `cairn serve` on a free port of this machine. It is killed when nobody holds it any more.
 final class RunningServer: Sendable {
@@ -161,7 +161,9 @@ extension RunningServer {
     /// Lets every clinician read every chart. The administrator becomes a privacy officer for that.
     func openAllCharts() async throws {
         let own = try await client().get("/api/v1/people/me").object["id"] as? String
-        for command in [["grant", "privacy-officer", own ?? ""], ["policy", "--no-treating-only"]] {
+        for command in [
+            ["grant", "privacy-officer", own ?? ""], ["policy", "--no-treating-only"],
+        ] {
             let done = try await run(["person"] + command)
             try #require(done.exit == 0, "\(done)")
         }

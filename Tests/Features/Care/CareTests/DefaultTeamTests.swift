@@ -98,8 +98,7 @@ import Testing
             try await register("other", at: site)
             #expect(try await !doctor.get("/patients").shows("Reed"))
             #expect(try await doctor.get("/patients?q=Reed").shows("/patients/41"))
-            #expect(try await doctor.get("/patients/41").status == 303)
-            #expect(try await doctor.get("/chart-openings/41").shows("Reed", "Covering for"))
+            #expect(try await doctor.get("/patients/41").shows("Reed", "Covering for"))
             #expect(try await doctor.find("Condition").isEmpty)
 
             try await doctor.save("/chart-openings/41", ["reason": "advice"])
@@ -120,19 +119,25 @@ import Testing
         }
     }
 
-    @Test func aSoleClinicianAndAnAuthorKeepTheirReach() async throws {
+    @Test func aSoleDoctorAnAuthorAndAGeneralPractitionerKeepTheirReach() async throws {
         try await withDefaults { net in
             let site = net[0]
             try await register("a", at: site)
-            _ = try await site.enrol(.registrationClerk)
+            let nurse = try await site.enrol(.nurse)
             try await net.pass(days: 31)
             #expect(try await site.administrator.find("Condition").count == 2)
 
-            let nurse = try await site.enrol(.nurse)
+            let partner = try await site.enrol(.practitioner)
             #expect(try await site.administrator.find("Condition").isEmpty)
             let own = #"{"resourceType":"Condition""# + subject("a") + Self.hiv + "}"
             #expect(try await nurse.post("/fhir/Condition", json: own).status == 201)
             #expect(try await nurse.find("Condition").count == 1)
+
+            try await site.put(
+                "Patient", "b",
+                #","generalPractitioner":[{"identifier":"#
+                    + #"{"system":"urn:cairn:person","value":"\#(partner.id)"}}]"#)
+            #expect(try await partner.find("Patient").count == 1)
 
             try await site.administrator.setPolicy(treatingOnly: false)
             #expect(try await nurse.find("Condition").count == 3)
@@ -167,6 +172,26 @@ import Testing
                     ])
                 #expect(try await nurse.get(list).shows("Reedb") == isListed)
             }
+        }
+    }
+
+    @Test func aDoctorOnTheTeamIsWarnedOfASensitiveMedicine() async throws {
+        try await withDefaults { net in
+            let site = net[0]
+            let doctor = try await site.enrol(.practitioner)
+            try await register("a", at: site)
+            try await site.put(
+                "Encounter", "e", subject("a") + #","status":"in-progress","class":{"code":"AMB"}"#)
+            try await site.put(
+                "MedicationRequest", "m",
+                subject("a") + #","status":"active","intent":"order","#
+                    + #""medicationCodeableConcept":{"text":"Atazanavir 300 mg capsule"}"#)
+            #expect(try await doctor.find("MedicationRequest").isEmpty)
+            let check = try await doctor.post(
+                "/api/v1/prescriptions/check",
+                json: #"{"patient":"a","medicine":"simvastatin 40 mg tablet"}"#)
+            #expect(check.shows("severe") && !check.shows("Restricted records"), "\(check.text)")
+            #expect(try await site.administrator.get("/access-report").shows("Checking a medicine"))
         }
     }
 

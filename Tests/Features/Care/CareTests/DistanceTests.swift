@@ -88,7 +88,7 @@ import Testing
         let form = try await doctor.wait(Self.chart + "opinion", for: "Roy", "Observation/typed")
         #expect(!form.shows("Observation/streamed"))
         #expect(form.shows("Hart") && !form.shows(#"value="\#(doctor.id)""#))
-        #expect(try await asked.get("/patients/41").status == 404)
+        #expect(try await asked.get("/fhir/Patient/41").status == 404)
         let sent = try await doctor.save(
             Self.chart + "opinion",
             fields: [
@@ -97,7 +97,7 @@ import Testing
             ])
         let waiting = try await doctor.get(sent)
         #expect(waiting.shows("Lund cannot open") && !waiting.shows("Hart cannot"))
-        #expect(try await bystander.get("/patients/41").status == 404)
+        #expect(try await bystander.get("/fhir/Patient/41").status == 404)
 
         let own =
             "/care/requests/"

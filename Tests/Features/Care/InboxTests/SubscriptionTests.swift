@@ -305,6 +305,7 @@ struct SubscriptionTests {
         let line = Line()
         let test = try await TestNode(folder.path, outside: line.transport)
         let hospital = try SharingParty(test.node, test.caller)
+        try await hospital.openAllCharts()
         let nurse = try await Speaking(.nurse, at: hospital)
         try await hospital.put("Patient", "41")
         let subject = try await Self.subject(at: hospital)

@@ -42,6 +42,7 @@ struct ConsentContextTests {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
+        try await hospital.openAllCharts()
         let ada = try await Speaking(.patient, at: hospital)
         let doctor = try await Speaking(.practitioner, at: hospital)
         let nurse = Viewer(test.node, [.nurse])

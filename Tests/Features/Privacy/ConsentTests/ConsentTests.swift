@@ -195,6 +195,7 @@ struct ConsentTests {
         let folder = try TestFolder()
         var test = try await TestNode(folder.path)
         var hospital = try SharingParty(test.node, test.caller)
+        try await hospital.openAllCharts()
         let ada = try await Speaking(.patient, at: hospital)
         let clerk = try await Speaking(.registrationClerk, at: hospital)
         let nurse = try await Speaking(.nurse, at: hospital)

@@ -85,6 +85,7 @@ struct GuardianScopeTests {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
+        try await hospital.openAllCharts()
         let mother = try await Speaking(.guardian, .nurse, at: hospital)
         try await hospital.put("Patient", "41")
         let plain = try await hospital.create("Condition", Self.condition("38341003"))

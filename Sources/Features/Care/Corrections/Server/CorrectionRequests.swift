@@ -57,7 +57,14 @@ final class CorrectionRequests: Sendable {
     func waiting(
         for reader: RecordReader, where isMeant: (CorrectionRequest) -> Bool = { _ in true }
     ) async throws -> [(request: CorrectionRequest, row: VersionRow)] {
-        try await unanswered { $0.isLocal && isMeant($0) }.compactMap { request in
+        let all = try await unanswered(where: \.isLocal)
+        let items = try all.compactMap { try index.found(record: $0.record) }.map {
+            let roles: Set<Role> =
+                $0.data.sensitivity.isEmpty ? [.practitioner, .nurse] : [.practitioner]
+            return WaitingWork.Item([$0], for: .holders(roles))
+        }
+        access.waitingWork.set("corrections", to: items)
+        return try all.filter(isMeant).compactMap { request in
             guard let row = try index.current(record: request.record),
                 try reader.corrections.mayCorrect(row),
                 try reader.corrections.readable(request.patient) != nil

@@ -2,10 +2,12 @@ package import CairnKit
 
 /// The safety check at a member that restricts sensitive classes.
 extension SafetyHandler {
-    /// Adds that restricted records were left out. It says so for every patient, and so reveals
-    /// nothing about this one.
-    package func notingRestrictions(_ report: SafetyReport) throws -> SafetyReport {
-        guard try reader.beyondRestrictions != nil, try reader.caller.isStaff else { return report }
+    /// Adds that restricted records were left out. It says so whether or not the patient has any.
+    package func notingRestrictions(_ report: SafetyReport, of patient: StoredVersion?) throws
+        -> SafetyReport
+    {
+        let reader = try patient.map { try self.reader.forChart(of: $0.row) } ?? reader
+        guard reader.isLimitedByPolicy else { return report }
         var report = report
         report.skip("Restricted records that you may not read, if there are any. Ask the patient.")
         return report

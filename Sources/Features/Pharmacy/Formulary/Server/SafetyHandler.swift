@@ -17,6 +17,7 @@ package struct SafetyHandler: RouteHandler {
 
     /// The same, with the problems and results that any rule depends on.
     package func prescribingProfile(of patient: StoredVersion) async throws -> MedicationProfile {
+        try reader.openForPrescribing(patient.row)
         var check = try await check(patient)
         try await check.readOverview()
         return check.profile
@@ -53,6 +54,7 @@ package struct SafetyHandler: RouteHandler {
         _ medicine: ProposedMedicine, for patient: StoredVersion, except: Set<Identifier> = [],
         replacing former: Identifier? = nil, unsaved: [JSONView] = []
     ) async throws -> SafetyReport {
+        try reader.openForPrescribing(patient.row)
         var check = try await check(patient)
         try await check.assume(unsaved)
         try await check.read(for: [medicine])
@@ -70,7 +72,7 @@ package struct SafetyHandler: RouteHandler {
             report.skip("Allergies: the records that you may read say nothing. Ask the patient.")
         }
         // A stored order is also checked against restricted records.
-        if except.isEmpty { report = try notingRestrictions(report) }
+        if except.isEmpty { report = try notingRestrictions(report, of: patient) }
         if let service = services[FormularyStore.self].decisionSupport {
             try await CDSCall(service: service, context: context).consult(
                 medicine, storedAs: own, patient, profile, &report)
@@ -96,7 +98,7 @@ package struct SafetyHandler: RouteHandler {
         -> SafetyReport
     {
         let check = try SafetyCheck(allergy, try await medicationProfile(of: patient), services)
-        return try notingRestrictions(check.report(allergy: allergy))
+        return try notingRestrictions(check.report(allergy: allergy), of: patient)
     }
 
     /// Checks the current medicines against the allergies and each other.
@@ -105,7 +107,8 @@ package struct SafetyHandler: RouteHandler {
         try await check.read(for: check.profile.medicines.map(\.item))
         // Missing results matter when a medicine is prescribed.
         check.profile.sought = []
-        return try notingRestrictions(SafetyCheck(nil, check.profile, services).review())
+        return try notingRestrictions(
+            SafetyCheck(nil, check.profile, services).review(), of: patient)
     }
 
     /// Checks what can be checked by somebody who may not read the patient's records.

@@ -51,7 +51,7 @@ extension PrescriptionHandler {
             report.notChecked.insert(Self.unreadOverride, at: 0)
         }
         let safety = SafetyHandler(context: context)
-        if isSubstitute { report = try safety.notingRestrictions(report) }
+        if isSubstitute { report = try safety.notingRestrictions(report, of: patient) }
         if let patient, !overrides.contains(where: { $0.alert == SafetyAlert.withheld.text }),
             try await safety.hasRestrictedAlert(
                 view.order.proposed(view.concept), for: patient, storedAs: token.record)

@@ -12,6 +12,7 @@ extension OpeningReason {
     package var words: String {
         switch self {
         case .care: localized("About to treat the patient")
+        case .prescribing: localized("Checking a medicine against the chart")
         case .cover: localized("Covering for a colleague")
         case .advice: localized("Advising a colleague")
         case .followUp: localized("Following up a result or a prescription")
@@ -55,24 +56,20 @@ struct OpeningHandler: RouteHandler {
         try requireNoQuery()
         let id = try call.resourceID(0)
         let reader = try reader
-        let patient = try await reader.forFinding().read(type: "Patient", id: id).parsed()
-        let today = FHIRTime.date(Int64(clamping: clock()))
+        // The page's banner names the patient who was read.
+        _ = try await reader.forFinding().read(type: "Patient", id: id)
         let options = OpeningReason.allCases.map { (value: $0.rawValue, label: $0.words) }
         let form = Form(
             localized("Open the chart"), action: Self.path(id),
             fields: [Field("reason", localized("Your reason"), .radio(options), isRequired: true)],
             button: localized("Open the chart"), cancel: "/patients"
         ) { html in
-            html.element("p", [("class", "lead")]) { html in
-                html.element("strong", patient["name"]?.humanName ?? localized("No name"))
-                html.text(" · " + Person.line(patient, today: today))
-            }
             html.paragraph(
                 localized(
                     """
                     You are not named in this patient's care. A reason opens the chart to you for \
                     twelve hours, and the patient and the privacy officer see it.
-                    """), style: "quiet")
+                    """), style: "lead")
         }
         return try await answer(form: form) { values in
             guard let reason = values["reason"].flatMap(OpeningReason.init(rawValue:)) else {
@@ -98,21 +95,21 @@ extension AuditReportsFeature: ChartContributor {
         }
         let path = OpeningHandler.path(patient.row.fhirID)
         var layout = ChartLayout()
+        let sentence =
+            switch closure {
+            case .whole: localized("You do not treat this patient, so most records are not shown.")
+            case .sensitive:
+                localized(
+                    """
+                    You are not named in this patient's care, so sensitive records, if there are \
+                    any, are not shown.
+                    """)
+            }
         layout.alerts.append { html in
-            html.element("p", [("role", "note"), ("class", "quiet")]) { html in
-                switch closure {
-                case .whole:
-                    html.localizedText(
-                        """
-                        You do not treat this patient, so most records are not shown. <a>Open the \
-                        chart with a reason</a>
-                        """, links: path)
-                case .sensitive:
-                    html.localizedText(
-                        """
-                        You are not named in this patient's care, so sensitive records, if there \
-                        are any, are not shown. <a>Open the chart with a reason</a>
-                        """, links: path)
+            html.element("ul", [("class", "missing")]) { html in
+                html.element("li") { html in
+                    html.element("span", sentence)
+                    html.linkButton(localized("Open the chart with a reason"), path)
                 }
             }
         }
