@@ -37,6 +37,11 @@ package final class WaitingWork: Sendable {
     /// By kind, then by patient.
     private let items = Mutex<[String: [Identifier?: [Item]]]>([:])
 
+    /// Whether a read was permitted because work waited for the reader.
+    package static func explains(_ event: WireAccessReceipt) -> Bool {
+        Digest(event.basis) == basis
+    }
+
     /// Replaces all items of a kind.
     package func set(_ kind: String, to waiting: [Item]) {
         let byPatient = Dictionary(grouping: waiting, by: \.subject)

@@ -163,6 +163,8 @@ import Testing
             #expect(
                 try await doctor.get("/patients/a").shows("sensitive records, if there are any"))
 
+            #expect(try await !site.administrator.get("/access-report").shows("Reeda"))
+
             for (diagnosis, isListed) in [("Asthma", true), ("HIV", false)] {
                 let list = try await nurse.save(
                     "/care/recalls",

@@ -61,7 +61,7 @@ import Testing
             #expect(alone.status == 400 && alone.shows("date of birth"))
 
             let opened = try await open(
-                ["identifier": "ab4711", "name": "ada", "reason": "ada-overdose"], as: doctor)
+                ["identifier": "ab4711", "name": "ada", "reason": "Ada overdosed"], as: doctor)
             let events = try net[0].node.engine.state.emergencies().map(\.entry.event.reason)
             #expect(Set(events) == ["other"])
             #expect(texts("patients", opened) == ["Patient/own", "Patient/\(far)"])

@@ -17,7 +17,6 @@ package struct SafetyHandler: RouteHandler {
 
     /// The same, with the problems and results that any rule depends on.
     package func prescribingProfile(of patient: StoredVersion) async throws -> MedicationProfile {
-        try reader.openForPrescribing(patient.row)
         var check = try await check(patient)
         try await check.readOverview()
         return check.profile

@@ -171,9 +171,11 @@ final class AccessLimits: Sendable {
         }
     }
 
-    /// Interfaces and applications are not watched, nor reads that a consent or an order explains.
+    /// Interfaces and applications are not watched, nor reads that a consent, an order or waiting
+    /// work explains.
     private func watch(_ event: WireAccessReceipt) throws {
-        guard Self.watched.contains(event.rule), Self.counted.contains(event.kind),
+        guard Self.watched.contains(event.rule), !WaitingWork.explains(event),
+            Self.counted.contains(event.kind),
             !event.hasTold, event.client.isEmpty, Digest(event.evidence) != .zero,
             let patient = Identifier(event.subject), let person = Identifier(event.person)
         else { return }

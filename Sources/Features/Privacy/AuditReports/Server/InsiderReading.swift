@@ -68,6 +68,7 @@ extension AccessControl {
                     findings.openings[.init(person: person, subject: subject, reason: reason)] =
                         receipt.atMs
                 }
+                if WaitingWork.explains(receipt) { receipt.rule = AccessStep.order.rawValue }
                 // What another member says of who treats a patient explains as much as a consent.
                 if receipt.rule == AccessStep.relationship.rawValue,
                     try Digest(receipt.basis).flatMap(state.basis) != nil

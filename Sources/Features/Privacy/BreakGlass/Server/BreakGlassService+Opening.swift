@@ -106,9 +106,9 @@ extension BreakGlassService {
     ///
     /// - Throws: `NodeError.badRequest`.
     package static func require(_ wanted: WireWantedPatient, reason: String) throws {
-        guard LedgerCore.Name.isValid(reason) else {
+        guard !reason.isEmpty else {
             throw NodeError(
-                .badRequest, "the reason is not a valid code",
+                .badRequest, "the reason is missing",
                 hint: "give one of: \(ReasonCodes.breakGlass.text)")
         }
         try wanted.requireValid()

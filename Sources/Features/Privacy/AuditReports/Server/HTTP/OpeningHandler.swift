@@ -102,7 +102,7 @@ extension AuditReportsFeature: ChartContributor {
                 localized(
                     """
                     You are not named in this patient's care, so sensitive records, if there are \
-                    any, are not shown.
+                    any, may be missing.
                     """)
             }
         layout.alerts.append { html in

@@ -65,7 +65,7 @@ extension BreakGlassFeature: EndpointProvider {
     private static let form = APISchema.object([
         ("identifier", APISchema.string), ("system?", APISchema.string),
         ("name?", APISchema.string), ("birthdate?", APISchema.string),
-        ("reason", APISchema.pattern("^[a-z0-9-]{1,64}$")),
+        ("reason", APISchema.string),
         ("custodian?", APISchema.id),
     ])
 
