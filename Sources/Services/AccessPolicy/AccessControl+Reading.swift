@@ -28,11 +28,7 @@ extension AccessControl {
             try records.index.found(type: "Patient", fhirID: $0)?.data.subject
         }
         let caller = try self.caller(request.caller)
-        var environment = try self.environment()
-        if environment.needsRelationship, try reachesAllPatients(request) {
-            environment.needsRelationship = false
-            environment.needsNaming = false
-        }
+        let environment = try self.environment(for: request)
         let hasCopies = shares.mayHaveCopies
         let isHeld = hold(on: caller.person) != nil
         let mayHide =
@@ -51,6 +47,16 @@ extension AccessControl {
             reader.isApplication = try !isTreatment(Receiver(.application, client))
         }
         return reader
+    }
+
+    /// The policy environment as it applies to one caller.
+    package func environment(for request: AccessRequest) throws -> PolicyEnvironment {
+        var environment = try environment()
+        if environment.needsRelationship, try reachesAllPatients(request) {
+            environment.needsRelationship = false
+            environment.needsNaming = false
+        }
+        return environment
     }
 
     /// Interfaces and service accounts are on no treating team, and a sole clinician is on all.

@@ -75,12 +75,15 @@ import Testing
         #expect(answers.full == answers.bare, "\(question.name)")
     }
 
-    /// A clinician finds any patient whom only the policy hides, to open the chart with a reason.
+    /// A clinician finds any patient whom only the policy hides, to give a reason or begin a visit.
     private static let finding = Set(
-        [
-            "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02", "/patients/parent",
-            "/chart-openings/parent",
-        ].map { Question("GET", $0).name })
+        Question.all.filter { question in
+            [
+                "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02", "/patients/parent",
+                "/chart-openings/parent", "/care/book?q=quentin", "/care/patients/parent/visit",
+                "/care/patients/parent/appointment",
+            ].contains(question.path)
+        }.map(\.name))
 
     private func tellsNothing(_ stage: InferenceStage, except: Set<String> = []) async throws {
         let found = try await stage.differences().filter { !except.contains($0.key) }

@@ -52,7 +52,8 @@ package struct OrderReader: Sendable {
     /// as part of a shared record.
     func isAddressedHere(copy: FoundRecord) throws -> Bool {
         try access.decide(
-            copy.data, .read, for: reader.request, reader.caller, at: try access.environment(),
+            copy.data, .read, for: reader.request, reader.caller,
+            at: try access.environment(for: reader.request),
             steps: [.order]
         ).isPermitted
     }

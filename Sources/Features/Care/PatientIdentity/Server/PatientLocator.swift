@@ -96,7 +96,7 @@ final class PatientLocator: Sendable {
     /// Why a reader may not ask about a local Patient; `nil` if they may. It takes what sharing the
     /// patient's records would take.
     func refusal(of patient: IndexedPatient, for reader: RecordReader) throws -> NodeError? {
-        var house = try access.environment()
+        var house = try access.environment(for: reader.request)
         guard house.model != .optIn else {
             return NodeError(
                 .forbidden, "in this network, members reveal a patient only with their consent",

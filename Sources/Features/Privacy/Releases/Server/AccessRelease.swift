@@ -172,7 +172,8 @@ extension ReleaseService {
         }
         if try !reader.judge(found, .read).decision.isPermitted {
             let objection = try access.decide(
-                found.data, .read, for: reader.request, reader.caller, at: access.environment(),
+                found.data, .read, for: reader.request, reader.caller,
+                at: access.environment(for: reader.request),
                 steps: [.objection])
             guard found.data.sensitivity.isEmpty, objection.step != .objection else { return nil }
         }
