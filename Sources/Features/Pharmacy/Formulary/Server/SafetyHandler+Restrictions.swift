@@ -2,6 +2,9 @@ package import CairnKit
 
 /// The safety check at a member that restricts sensitive classes.
 extension SafetyHandler {
+    static let confidentialCare =
+        "Confidential care at other members, if there is any. Ask the patient."
+
     /// Adds that restricted records were left out. It says so whether or not the patient has any.
     package func notingRestrictions(_ report: SafetyReport, of patient: StoredVersion?) throws
         -> SafetyReport
@@ -9,6 +12,8 @@ extension SafetyHandler {
         let reader = try patient.map { try self.reader.forChart(of: $0.row) } ?? reader
         guard reader.isLimitedByPolicy else { return report }
         var report = report
+        // The next line says as much, and a longer list would not be read.
+        report.notChecked.removeAll { $0 == Self.confidentialCare }
         report.skip("Restricted records that you may not read, if there are any. Ask the patient.")
         return report
     }

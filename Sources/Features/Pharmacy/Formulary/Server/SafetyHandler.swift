@@ -27,8 +27,7 @@ package struct SafetyHandler: RouteHandler {
         let missing = try await reader.missing.members(asking: patient.row.record)
         check.profile.gaps += missing.map(\.sentence)
         if try reader.missing.mayLackMembers(of: patient.row.record, beside: missing) {
-            check.profile.gaps.append(
-                "Confidential care at other members, if there is any. Ask the patient.")
+            check.profile.gaps.append(Self.confidentialCare)
         }
         for name in try reader.missing.membersHoldingBackMedicines(of: patient.row.record) {
             check.profile.gaps.append(
