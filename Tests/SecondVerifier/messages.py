@@ -59,10 +59,11 @@ SCHEMAS = {
     "StampBatch": "1 index u32, 2 size u32, 3 path repeated bytes",
     "WebAuthn": "1 authenticator_data bytes, 2 client_data_json bytes",
     "Attachment": "1 writes repeated WriteAttachment, 2 claims repeated Claim,"
-    "3 released repeated bytes, 4 on_behalf OnBehalf",
+    "3 released repeated bytes, 4 on_behalf OnBehalf, 5 sealed_signer SealedSigner",
     "WriteAttachment": "1 locator bytes, 2 padded_size_bytes u64, 3 satisfied_by bytes",
     "Claim": "1 id bytes, 2 kind enum, 3 write u32, 4 expires_ms u64",
     "OnBehalf": "1 evidence bytes, 2 tier u32",
+    "SealedSigner": "1 intent bytes, 2 person bytes, 3 transaction bytes",
     "Header": "1 version u32, 2 network bytes, 3 channel text, 4 height u64, 5 time_ms u64,"
     "6 previous bytes, 7 accepted_root bytes, 8 accepted_count u32, 9 refused_root bytes,"
     "10 refused_count u32, 11 log_size u64, 12 log_root bytes, 13 state_writes bytes,"

@@ -83,6 +83,9 @@ def parse_transaction(data):
     if attachment.on_behalf is not None:
         demand(attachment.on_behalf.tier <= 2, "tier", Malformed)
         sized(attachment.on_behalf.evidence, 32)
+    if attachment.sealed_signer is not None:
+        sized(attachment.sealed_signer.intent, 32)
+        sized(attachment.sealed_signer.person, 44)
     if wire.deferral is not None:
         demand(wire.deferral.counter > 0, "deferral", Malformed)
         sized(wire.deferral.previous, 32)

@@ -12,6 +12,13 @@ package struct Authority {
     var holder: Identifier?
     /// The earliest intent window start at which all signing keys are valid, in ms since 1970.
     private(set) var keysFromMs: UInt64 = 0
+    /// The encrypted id of the patient or guardian in whose place the node signed.
+    private var sealedPerson: [UInt8]?
+
+    /// Whether the signer is sealed. `author` is then a one-off id, which names nobody.
+    package var isSealed: Bool { sealedPerson != nil }
+    /// What a state entry keeps of the signer: the author's id, or the sealed one.
+    package var signerBytes: [UInt8] { sealedPerson ?? author.bytes }
 
     /// The authority of people whose stamps were collected.
     init(
@@ -34,6 +41,22 @@ package struct Authority {
             try state.takesPart(nodeMember)
         else { throw Refusal(.unknownNode) }
         let author = transaction.intent.author
+        if let sealed = transaction.attachment.sealedSigner {
+            let roles =
+                try state.contracts[contract]?.patientRoles(
+                    for: transaction.intent.command, at: nodeMember, state) ?? []
+            guard author == node, !roles.isEmpty,
+                let oneOff = Identifier(transaction.id.bytes.prefix(Identifier.size))
+            else { throw Refusal(.stampNotAllowed) }
+            let own = try Authority(
+                itself: node, submitter, of: nodeMember, transaction.stamps, state)
+            let signer = SignaturePolicy.Signer(
+                person: oneOff, member: nodeMember, roles: roles.map(\.rawValue))
+            self = Authority(
+                author: oneOff, member: nodeMember, node: node, signers: [signer], keys: own.keys)
+            sealedPerson = sealed.person
+            return
+        }
         if author == node,
             try state.contracts[contract]?.admitsNodes == true
                 || contract == .records && NodeRecords.areActive(state)

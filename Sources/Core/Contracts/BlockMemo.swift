@@ -43,6 +43,7 @@ final class BlockMemo {
         ) {
             guard transaction.stamps.count == 1, let stamp = transaction.stamps.first,
                 stamp.previous == nil, stamp.receiver == nil,
+                transaction.attachment.sealedSigner == nil,
                 stamp.purpose == .author
                     || stamp.purpose == .onBehalf && transaction.attachment.onBehalf != nil
             else { return nil }

@@ -51,6 +51,14 @@ package protocol LedgerContract: Sendable {
     static func summary(of command: [UInt8]) -> String?
     /// The reasons that a person states in a command. A node submits only listed ones.
     static func reasons(in command: [UInt8]) -> [StatedReason]
+    /// The roles in which a patient or guardian of `member` signs a command; empty for any other
+    /// command.
+    ///
+    /// Her node submits such a command in its own name, and `apply` sees a one-off signer who holds
+    /// these roles. Store `Authority.signerBytes`, and name new entries by `signedID`.
+    static func patientRoles(
+        for command: [UInt8], at member: Identifier, _ state: StateOverlay
+    ) throws -> [Role]
 }
 
 extension LedgerContract {
@@ -61,6 +69,9 @@ extension LedgerContract {
     package static func hint(for reason: RefusalReason) -> String? { nil }
     package static func summary(of command: [UInt8]) -> String? { nil }
     package static func reasons(in command: [UInt8]) -> [StatedReason] { [] }
+    package static func patientRoles(
+        for command: [UInt8], at member: Identifier, _ state: StateOverlay
+    ) throws -> [Role] { [] }
 }
 
 /// The contracts that a program can run. Nodes and verifiers must use the same registry.
@@ -70,7 +81,7 @@ package final class ContractRegistry: Sendable {
     /// - members: 2 activates and pauses versions and binds passkeys to a site, 3 replaces node
     ///   keys, 4 adds roles and makes the other contracts stricter, 5 adds etcd and the quorum,
     ///   6 lets nodes submit activations with a relative height, 7 adds the kinds of members,
-    ///   validators, and replacing the ordering node.
+    ///   validators, replacing the ordering node, and sealed signers.
     /// - people: 2 adds attributes and binds passkeys to a site, 3 adds leaving and key recovery, 4
     ///   records who vouches for attributes, 5 lets staff enrol patients and restore access.
     /// - records: 2 adds hand-overs and commitments by element, 3 lets insurer and supply chain

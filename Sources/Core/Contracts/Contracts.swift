@@ -133,6 +133,8 @@ package enum Contracts {
                 guard let contract = state.contracts[name] else {
                     throw LackedVersion(intent.contract, intent.contractVersion)
                 }
+                // Nothing may keep an emergency off the ledger.
+                if name != .emergency { try SealedSigners.admit(transaction, &state) }
                 try contract.apply(transaction, authority, context, state: &state)
             }
         }

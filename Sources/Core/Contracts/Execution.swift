@@ -164,9 +164,11 @@ package struct Execution {
         var run = Run(
             context: context, verified: verified, refused: refused, isAccepted: isAccepted,
             lookUp: lookUp)
-        // Earlier releases cannot decode a deferral, and so leave out its whole submission.
+        // Earlier releases cannot decode a deferral or a sealed signer, and so leave out its whole
+        // submission.
         for submission in try submissions.filter({
-            try !$0.hasDeferral || Deferrals.areActive(state)
+            try (!$0.hasDeferral || Deferrals.areActive(state))
+                && (!$0.hasSealedSigner || SealedSigners.areActive(state))
         }) {
             try run.apply(submission, state: &state)
         }

@@ -92,14 +92,16 @@ extension Submission {
 extension Block {
     /// The submissions whose transactions have a position in the block.
     ///
-    /// Execution skips those that do not decode and, until the ledger takes deferrals, all that
-    /// have one. The header's counts show whether it did.
+    /// Execution skips those that do not decode and, until the ledger takes deferrals or sealed
+    /// signers, all that have one. The header's counts show whether it did.
     package func executedSubmissions() throws(MalformedBytes) -> [Submission] {
         let all = Array(try Batch(bytes: batchBytes).decodedSubmissions)
-        guard all.contains(where: { $0.hasDeferral }) else { return all }
+        guard all.contains(where: { $0.hasDeferral || $0.hasSealedSigner }) else { return all }
         let header = try Header(bytes: headerBytes)
-        let count = all.reduce(0) { $0 + $1.transactions.count }
-        return count == header.acceptedCount + header.refusedCount
-            ? all : all.filter { !$0.hasDeferral }
+        let unsealed = all.filter { !$0.hasSealedSigner }
+        return [all, unsealed].first { some in
+            some.reduce(0) { $0 + $1.transactions.count }
+                == header.acceptedCount + header.refusedCount
+        } ?? unsealed.filter { !$0.hasDeferral }
     }
 }

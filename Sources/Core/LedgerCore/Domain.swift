@@ -67,6 +67,7 @@ package struct Domain: Sendable {
     package static let snapshot = Domain("snapshot")
     package static let indexKey = Domain("index-key")
     package static let indexCursor = Domain("index-cursor")
+    package static let signerKey = Domain("signer-key")
     package static let tokenIndex = Domain("token-index")
 
     /// SHA-256 over the domain and the parts, one after the other. Where more than one part varies

@@ -48,7 +48,7 @@ package struct WriteReceipt: Hashable, Sendable {
 
     /// Whether this receipt's id and digest are those of `transaction`.
     package func speaks(of transaction: UnverifiedTransaction) -> Bool {
-        self.transaction == transaction.id && digest == transaction.digest
+        self.transaction == transaction.signedID && digest == transaction.digest
     }
 
     package init(_ wire: WireWriteReceipt) throws(MalformedBytes) {

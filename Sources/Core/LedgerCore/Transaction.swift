@@ -143,6 +143,7 @@ package struct Attachment: Hashable, Sendable {
     /// Reservations that this transaction releases.
     package var released: [Digest] = []
     package var onBehalf: OnBehalf?
+    package var sealedSigner: SealedSigner?
 
     package init() {}
 
@@ -237,6 +238,7 @@ package struct Attachment: Hashable, Sendable {
                 evidence: try Digest(field: wire.onBehalf.evidence, of: "attachment"),
                 tier: wire.onBehalf.tier)
         }
+        if wire.hasSealedSigner { sealedSigner = try SealedSigner(wire.sealedSigner) }
     }
 
     /// The bytes that the node's stamp covers.
@@ -265,6 +267,7 @@ package struct Attachment: Hashable, Sendable {
             wire.onBehalf.evidence = onBehalf.evidence.bytes.field
             wire.onBehalf.tier = onBehalf.tier
         }
+        if let sealedSigner { wire.sealedSigner = sealedSigner.wire }
         return wire
     }
 }

@@ -101,7 +101,7 @@ package struct ConsentAuthority: Sendable {
                 basis.kind == AccessRule.Kind.consent.rawValue
                 && basis.purposes == [PurposeOfUse.patrqt.rawValue]
             guard let speaker = try await speaker(intent.author, for: terms, toConnect: toConnect),
-                terms.speaker == intent.author.bytes.field,
+                Identifier(state.unsealed(terms.speaker)) == intent.author,
                 speaker.capacity.rawValue == basis.capacity,
                 speaker.except.codes.allSatisfy(terms.untouched.contains),
                 !basis.forbidsOthers(than: records.committer.member) || terms.mayForbidOthers,

@@ -135,7 +135,7 @@ package final class ShareTable: Sendable {
             }
         case .basis:
             switch try Wire.command(WireBasisCommand.self, from: command).command {
-            case .open: return transaction.id
+            case .open: return transaction.signedID
             case .end(let end): return Digest(end.basis)
             case .policy, nil: return nil
             }

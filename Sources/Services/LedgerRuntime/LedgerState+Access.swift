@@ -21,8 +21,9 @@ extension LedgerState {
     /// A basis for access, such as a consent or objection, by the id of its opening transaction.
     package func basis(_ id: Digest) throws -> WireBasisState? {
         let local = provisional.bases.objections[id]
-        return try provisional.bases.applied(id) { try value(.basis(id), as: WireBasisState.self) }
-            ?? local
+        return try provisional.bases.applied(id) {
+            try value(.basis(id), as: WireBasisState.self).map { unsealed($0) }
+        } ?? local
     }
 
     /// Visits all of a custodian's bases, including ended ones, by id. Each entry is read only
@@ -37,7 +38,7 @@ extension LedgerState {
                 return
             }
             local[id] = nil
-            try body(id, provisional.bases.applied(id) { basis } ?? basis)
+            try body(id, unsealed(provisional.bases.applied(id) { basis } ?? basis))
         }
         for (id, basis) in local where Identifier(basis.custodian) == custodian {
             try body(id, basis)

@@ -7,7 +7,7 @@ extension LedgerState {
     /// share ends when its grantee is removed from the network.
     package func share(_ id: Digest) throws -> WireShareState? {
         let found = try provisional.bases.applied(id) {
-            try overlay.value(.share(id), as: WireShareState.self)
+            try overlay.value(.share(id), as: WireShareState.self).map { unsealed($0) }
         }
         guard var share = found else { return provisional[id] }
         if let grantee = Identifier(share.grantee), let member = try member(grantee),

@@ -99,7 +99,7 @@ package final class LedgerEventCache: Sendable {
                 .filter { !NodeRecords.contains($0.record) }.map { .written($0.record) }
         case .sharing, .basis:
             guard let id = try ShareTable.changed(transaction) else { return [] }
-            return [id == transaction.id ? .shared(id) : .ended(id)]
+            return [id == transaction.signedID ? .shared(id) : .ended(id)]
         case .people, .approvals:
             let isDirect = intent.contract == Contracts.Name.people.rawValue
             let said: Intent? = try isDirect ? intent : proposed(transaction, at: height)

@@ -107,7 +107,7 @@ package struct ErasureResolver: Sendable {
     ///
     /// - Parameter id: of the requesting transaction.
     package func requireAsAsked(_ rows: [VersionRow], _ id: Digest) async throws {
-        guard let asked = try state.store.transaction(id)?.height else { return }
+        guard let asked = try state.place(of: id)?.height else { return }
         let going = Set(rows.map(\.record))
         var changed: [VersionRow] = []
         for row in rows {

@@ -189,7 +189,7 @@ extension Recovery {
         progress = configuration.startProgress
         let store = try RocksLedgerStore(directory: directory.state)
         self.identity = identity
-        state = LedgerState(store: store, contracts: contracts)
+        state = LedgerState(store: store, contracts: contracts, signerSeal: SignerSeal(identity))
         chain = try ChainLog.open(
             directory: directory.chain, network: network, channel: channel,
             knownDurable: try store.head()?.height)

@@ -20,7 +20,7 @@ package enum Basis: LedgerContract {
     ) throws {
         let command: WireBasisCommand = try Contracts.command(transaction.intent.command)
         switch command.command {
-        case .open(let basis): try open(basis, transaction.id, authority, context, &state)
+        case .open(let basis): try open(basis, transaction.signedID, authority, context, &state)
         case .end(let end): try self.end(end, authority, context, &state)
         case .policy(let policy): try set(policy, authority, &state)
         case nil: throw Refusal(.malformed)
@@ -51,7 +51,7 @@ package enum Basis: LedgerContract {
         var entry = WireBasisState()
         entry.custodian = authority.member.bytes.field
         entry.opened = basis
-        entry.opener = authority.author.bytes.field
+        entry.opener = authority.signerBytes.field
         entry.sinceMs = context.timeMs
         state.set(.basis(id), entry)
         guard isShared else { return }
@@ -103,7 +103,7 @@ package enum Basis: LedgerContract {
         _ id: Digest, because reason: String, _ authority: Authority, _ context: BlockContext,
         _ state: inout StateOverlay
     ) throws {
-        let author = authority.author.bytes.field
+        let author = authority.signerBytes.field
         if var basis = try state.value(.basis(id), as: WireBasisState.self) {
             basis.endedBy = author
             basis.endedMs = context.timeMs

@@ -46,7 +46,7 @@ package enum Erasure: LedgerContract {
             try LegalHolds.place(hold, transaction.id, authority, context, &state)
         case .lift(let lift): try LegalHolds.lift(lift, authority, context, &state)
         case .request(let request):
-            try ErasureRequests.ask(request, transaction.id, authority, context, &state)
+            try ErasureRequests.ask(request, transaction.signedID, authority, context, &state)
         case .decide(let decide):
             try ErasureRequests.decide(decide, authority, context, &state)
         case .appeal(let appeal): try ErasureRequests.appeal(appeal, authority, &state)

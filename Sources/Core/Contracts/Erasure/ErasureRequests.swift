@@ -21,7 +21,7 @@ enum ErasureRequests {
         erasure.records = request.records
         erasure.ground = request.ground
         erasure.standing = .asked
-        erasure.asker = authority.author.bytes.field
+        erasure.asker = authority.signerBytes.field
         erasure.askedMs = context.timeMs
         try open(records, id, of: authority.member, &state)
         if !request.reason.isEmpty {
@@ -84,7 +84,10 @@ enum ErasureRequests {
         guard erasure.standing == .refused, erasure.appeal.isEmpty else {
             throw Refusal(.erasureClosed)
         }
-        guard Identifier(erasure.asker) == authority.author else { throw Refusal(.policyNotMet) }
+        // Only the member's node can tell whether two sealed signers are the same.
+        guard authority.isSealed || Identifier(erasure.asker) == authority.author else {
+            throw Refusal(.policyNotMet)
+        }
         try open(Erasure.records(erasure.records), id, of: authority.member, &state)
         erasure.standing = .appealed
         erasure.appeal = appeal.reason

@@ -361,6 +361,27 @@ package nonisolated struct WireOnBehalf: Sendable {
   package init() {}
 }
 
+/// Marks a command that a node submits in the place of the patient or guardian who signed it.
+/// Both encrypted values are AES-256-GCM under a key of her member: nonce, ciphertext, tag.
+package nonisolated struct WireSealedSigner: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// 32 bytes: id of the intent that she signed
+  package var intent: Data = Data()
+
+  /// 44 bytes: her person id, encrypted
+  package var person: Data = Data()
+
+  /// her Transaction, 0x80 and zeros up to a multiple of 1,024, encrypted
+  package var transaction: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct WireAttachment: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -382,11 +403,21 @@ package nonisolated struct WireAttachment: Sendable {
   /// Clears the value of `onBehalf`. Subsequent reads from it will return its default value.
   package mutating func clearOnBehalf() {self._onBehalf = nil}
 
+  package var sealedSigner: WireSealedSigner {
+    get {_sealedSigner ?? WireSealedSigner()}
+    set {_sealedSigner = newValue}
+  }
+  /// Returns true if `sealedSigner` has been explicitly set.
+  package var hasSealedSigner: Bool {self._sealedSigner != nil}
+  /// Clears the value of `sealedSigner`. Subsequent reads from it will return its default value.
+  package mutating func clearSealedSigner() {self._sealedSigner = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _onBehalf: WireOnBehalf? = nil
+  fileprivate var _sealedSigner: WireSealedSigner? = nil
 }
 
 /// Marks a write that its node accepted while offline.
@@ -821,9 +852,49 @@ nonisolated extension WireOnBehalf: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
+nonisolated extension WireSealedSigner: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SealedSigner"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}intent\0\u{1}person\0\u{1}transaction\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.intent) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.person) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.transaction) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.intent.isEmpty {
+      try visitor.visitSingularBytesField(value: self.intent, fieldNumber: 1)
+    }
+    if !self.person.isEmpty {
+      try visitor.visitSingularBytesField(value: self.person, fieldNumber: 2)
+    }
+    if !self.transaction.isEmpty {
+      try visitor.visitSingularBytesField(value: self.transaction, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireSealedSigner, rhs: WireSealedSigner) -> Bool {
+    if lhs.intent != rhs.intent {return false}
+    if lhs.person != rhs.person {return false}
+    if lhs.transaction != rhs.transaction {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension WireAttachment: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Attachment"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}writes\0\u{1}claims\0\u{1}released\0\u{3}on_behalf\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}writes\0\u{1}claims\0\u{1}released\0\u{3}on_behalf\0\u{3}sealed_signer\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -835,6 +906,7 @@ nonisolated extension WireAttachment: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.claims) }()
       case 3: try { try decoder.decodeRepeatedBytesField(value: &self.released) }()
       case 4: try { try decoder.decodeSingularMessageField(value: &self._onBehalf) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._sealedSigner) }()
       default: break
       }
     }
@@ -857,6 +929,9 @@ nonisolated extension WireAttachment: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try { if let v = self._onBehalf {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
     } }()
+    try { if let v = self._sealedSigner {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -865,6 +940,7 @@ nonisolated extension WireAttachment: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.claims != rhs.claims {return false}
     if lhs.released != rhs.released {return false}
     if lhs._onBehalf != rhs._onBehalf {return false}
+    if lhs._sealedSigner != rhs._sealedSigner {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -18,7 +18,7 @@ package struct AcceptedTransaction: Sendable {
 extension LedgerReader {
     /// An accepted transaction by its id. It costs the same however many others its block has.
     package func accepted(_ id: Digest) throws -> AcceptedTransaction? {
-        guard let place = try state.store.transaction(id) else { return nil }
+        guard let place = try state.place(of: id) else { return nil }
         if let found = try? alone(id, place) { return found }
         // Read the whole block if the state has no offsets for it, or a check failed; this also
         // reports any damage.
@@ -43,7 +43,7 @@ extension LedgerReader {
         let transaction = try UnverifiedTransaction(
             bytes: try value(at: parts.length, of: block.position))
         let width = UInt64(LogTree.tileWidth)
-        guard transaction.id == id,
+        guard transaction.id == id || transaction.signedID == id,
             let tile = try state.store.tile(level: 0, index: place.leaf / width),
             TreeHash.leaf(transaction.digest).isEqual(tile, at: Int(place.leaf % width))
         else { return nil }

@@ -77,7 +77,7 @@ struct ReceiptMaker {
     func receipt(_ outcome: ExecutedBlock.Outcome) -> WriteReceipt {
         let tree = outcome.refusal == nil ? block.accepted : refused
         return WriteReceipt(
-            transaction: outcome.transaction.id, digest: outcome.transaction.digest,
+            transaction: outcome.transaction.signedID, digest: outcome.transaction.digest,
             refused: outcome.refusal?.rawValue, index: outcome.index,
             path: tree.path(to: outcome.index), headerBytes: block.block.headerBytes, node: node,
             signature: signature)

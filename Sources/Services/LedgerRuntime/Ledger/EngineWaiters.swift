@@ -93,7 +93,12 @@ extension LedgerEngine {
                     if checksPasskeys, let problem = try doubt(about: verified.transaction) {
                         throw problem
                     }
-                    valid.append((verified, Waiter(gathering: gathering, place: place)))
+                    let waiter = Waiter(gathering: gathering, place: place)
+                    valid.append((try sealingSigner(of: verified), waiter))
+                } catch let refusal as Refusal {
+                    let answer = localAnswer(
+                        transactions[place], refusal: refusal.reason, timeMs: head.tip.timeMs)
+                    gathering.put(.success(answer), at: place)
                 } catch { gathering.put(.failure(StampRefusal.error(error)), at: place) }
             }
             enqueue(valid)

@@ -94,14 +94,14 @@ package struct LedgerReader: Sendable {
 
     /// An accepted transaction by its id.
     package func transaction(_ id: Digest) throws -> Found? {
-        guard let place = try state.store.transaction(id) else { return nil }
+        guard let place = try state.place(of: id) else { return nil }
         if let block = try block(place.height) { return try found(place, in: block) }
         var last: Together?
         return try proven(id, place, &last)
     }
 
     /// An accepted transaction's leaf index in the log, even if its bytes are not stored here.
-    package func leaf(of id: Digest) throws -> UInt64? { try state.store.transaction(id)?.leaf }
+    package func leaf(of id: Digest) throws -> UInt64? { try state.place(of: id)?.leaf }
 
     /// A submission from a snapshot, and the id of the first transaction stored with it.
     private typealias Together = (first: Digest, submission: Submission)

@@ -13,7 +13,14 @@ package struct LedgerState: Sendable {
     let people = PeopleCache()
     package let provisional = ProvisionalShares()
 
-    package init(store: any LedgerStore, contracts: ContractRegistry, keys: KeyCache = KeyCache()) {
+    /// Reads who signed for this member's patients; `nil` without the member's keys.
+    package let signerSeal: SignerSeal?
+
+    package init(
+        store: any LedgerStore, contracts: ContractRegistry, keys: KeyCache = KeyCache(),
+        signerSeal: SignerSeal? = nil
+    ) {
+        self.signerSeal = signerSeal
         self.store = store
         registry = contracts
         self.keys = keys
@@ -120,7 +127,9 @@ package struct LedgerState: Sendable {
 
     /// An erasure, by the id of the transaction that asked for it.
     package func erasure(_ id: Digest) throws -> WireErasureState? {
-        try value(.erasure(id), as: WireErasureState.self)
+        guard var entry = try value(.erasure(id), as: WireErasureState.self) else { return nil }
+        entry.asker = unsealed(entry.asker, of: entry.member)
+        return entry
     }
 
     /// All erasures, by id.

@@ -126,7 +126,7 @@ extension LedgerEngine {
     func doubt(about transaction: UnverifiedTransaction) throws -> NodeError? {
         // Anybody can resubmit an accepted transaction, so that is no sign of cloning.
         guard transaction.stamps.contains(where: { $0.webauthn != nil }),
-            try state.store.transaction(transaction.id) == nil
+            try state.place(of: transaction.id) == nil
         else { return nil }
         let doubted = transaction.stamps.filter { stamp in
             stamp.webauthn.map { !passkeys.take($0, of: stamp.key) } ?? false

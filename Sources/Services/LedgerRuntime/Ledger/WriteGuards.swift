@@ -47,7 +47,8 @@ extension UnverifiedTransaction {
     /// Whether it is more than a break-glass access or a node's own housekeeping.
     package func needsBackup(at node: Identifier) -> Bool {
         let contract = Contracts.Name(rawValue: intent.contract)
-        return contract == .records || contract != .emergency && intent.author != node
+        return contract == .records || attachment.sealedSigner != nil
+            || contract != .emergency && intent.author != node
     }
 
     fileprivate var admitsMember: Bool {

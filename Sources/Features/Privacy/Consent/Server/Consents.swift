@@ -89,7 +89,7 @@ package final class Consents: Sendable {
         terms.provision = draft.provision
         terms.contexts = try contexts(draft.contexts, of: scope)
         terms.exceptions = try draft.exceptions + excepted(draft, of: subject, scope)
-        terms.speaker = person.bytes.field
+        terms.speaker = try speakerField(person, speaker, draft)
         terms.legal = speaker.legal
         terms.untouched = speaker.except.codes
         terms.stated = draft.stated

@@ -65,6 +65,17 @@ extension ConsentDraft {
 }
 
 extension Consents {
+    /// Who may sign, as terms name them. The grantee gets the terms, so a patient's or guardian's
+    /// id is sealed, except in a connection: her home member prepares commands in that name.
+    func speakerField(_ person: Identifier, _ speaker: ConsentGrantor, _ draft: ConsentDraft) throws
+        -> Data
+    {
+        guard [.patient, .guardian].contains(speaker.capacity), draft.portalToken == nil,
+            let seal = records.state.signerSeal
+        else { return person.bytes.field }
+        return try seal.seal(person: person)
+    }
+
     /// Prepares a `PortalConsent` for a patient or any of their guardians, also one who only reads.
     ///
     /// - Returns: `nil` if it is in force already.

@@ -161,7 +161,7 @@ package final class Eraser: Sendable {
             let command: WireErasureCommand = try? Contracts.command(transaction.intent.command)
         else { return nil }
         switch command.command {
-        case .request: return transaction.id
+        case .request: return transaction.signedID
         case .decide(let decide): return Digest(decide.erasure)
         case .appeal(let appeal): return Digest(appeal.erasure)
         default: return nil

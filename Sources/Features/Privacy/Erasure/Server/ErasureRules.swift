@@ -165,6 +165,14 @@ package struct ErasureRules: Sendable {
             try second.requireApprover(intent.author, of: erasure)
             try await requireQueueResolved(rows, reader)
             try await reader?.lookup.noteErasure(of: rows)
+        case .appeal(let appeal):
+            // The ledger cannot compare sealed signers.
+            guard let id = Digest(appeal.erasure),
+                let entry = try state.overlay.value(.erasure(id), as: WireErasureState.self),
+                Identifier(entry.asker) == nil,
+                Identifier(state.unsealed(entry.asker)) != intent.author
+            else { return }
+            throw LedgerProblem.error(RefusalReason.policyNotMet.rawValue)
         case .hold(let hold): try requireOnLedger(rows(hold.records))
         default: return
         }
@@ -208,7 +216,7 @@ package struct ErasureRules: Sendable {
 
     /// Refuses a request for several Patients whose merge or link may have been undone since.
     private func requireStillOnePerson(_ rows: [VersionRow], _ id: Digest) throws {
-        guard let height = try state.store.transaction(id)?.height,
+        guard let height = try state.place(of: id)?.height,
             Set(try rows.compactMap { try index.subject(of: $0.record) }).count > 1
         else { return }
         for row in rows where ["Patient", "Linkage"].contains(row.type) {

@@ -92,7 +92,7 @@ package struct Accounts {
             guard let share = shares.share(id), !share.isOver(atMs: node.access.clock()),
                 let terms = try keystore.shareTerms(share.terms),
                 subjects.contains(where: terms.connects),
-                let member = Identifier(share.custodian), let person = Identifier(share.opener)
+                let member = Identifier(share.custodian), let person = Identifier(terms.speaker)
             else { return nil }
             return Connection(
                 id: id, member: member, memberName: try memberName(member), person: person)

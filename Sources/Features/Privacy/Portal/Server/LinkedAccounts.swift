@@ -82,7 +82,7 @@ package final class LinkedAccounts: Sendable {
         guard case .open(let basis) = WireBasisCommand(command: act.intent.command)?.command,
             basis.kind == AccessRule.Kind.consent.rawValue,
             let terms = try access.consents.keystore.shareTerms(basis.terms),
-            Identifier(terms.speaker) == link.person,
+            Identifier(access.state.unsealed(terms.speaker)) == link.person,
             terms.portalToken == nil || Identifier(terms.provision.person) != link.homePerson
         else { return }
         try await store.update(link.filing.name) { stored in

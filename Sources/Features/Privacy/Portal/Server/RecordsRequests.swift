@@ -211,7 +211,8 @@ extension RecordsRequests: BlockObserver {
             block.writes.contains { $0.key.starts(with: StateKey.releasePrefix) }
         }
         if hasAnswers { jobs.add(.review) }
-        let ids = blocks.flatMap(\.outcomes).filter { $0.refusal == nil }.map(\.transaction.id)
+        let ids = blocks.flatMap(\.outcomes).filter { $0.refusal == nil }
+            .map(\.transaction.signedID)
             .filter {
                 access.shares.share($0).flatMap { Identifier($0.custodian) } == access.member
             }

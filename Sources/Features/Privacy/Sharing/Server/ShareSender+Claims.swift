@@ -17,7 +17,7 @@ extension ShareSender {
         guard given.records.isEmpty,
             let classes = try records.index.found(record: record)?.data.sensitivity,
             !classes.isEmpty, !given.mayReach(record, as: classes),
-            let sinceHeight = try state.store.transaction(given.id)?.height,
+            let sinceHeight = try state.place(of: given.id)?.height,
             sinceHeight < found.place.height
         else { return [] }
         var claims: [Data] = []

@@ -210,7 +210,7 @@ extension ShareSender {
         let (row, place) = found
         guard row.version > 1, let newest = try records.index.found(record: row.record),
             try newest.data.subject != patient || !reaches(given, newest),
-            let sinceHeight = try state.store.transaction(given.id)?.height,
+            let sinceHeight = try state.place(of: given.id)?.height,
             sinceHeight < place.height,
             let before = try records.index.version(record: row.record, row.version - 1),
             !before.deleted

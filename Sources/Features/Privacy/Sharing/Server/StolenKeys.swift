@@ -81,12 +81,13 @@ final class StolenKeys: BlockObserver {
             }
             let atMs = try Header(bytes: block.headerBytes).timeMs
             guard atMs >= sinceMs else { break }
-            for transaction in try block.executedSubmissions().flatMap(\.transactions)
+            let submitted = try block.executedSubmissions().flatMap(\.transactions)
+            for transaction in submitted.map(sender.state.signed)
             where try
                 (transaction.stamps.contains(where: { $0.key == key })
                 || transaction.intent.author == person
                     && transaction.intent.contract == Contracts.Name.records.rawValue)
-                && sender.state.store.transaction(transaction.id)?.height == height
+                && sender.state.place(of: transaction.id)?.height == height
             {
                 let when = ", \(FHIRTime.minute(Int64(clamping: atMs))), \(transaction.id)"
                 if transaction.intent.contract == Contracts.Name.records.rawValue {

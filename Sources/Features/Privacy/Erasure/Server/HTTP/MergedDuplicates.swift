@@ -60,7 +60,7 @@ struct MergedDuplicates {
 
     /// A merge after the request would bring in records whose erasure nobody else has asked for.
     private func requireUnchanged(since request: Digest, _ records: Records) throws {
-        guard let height = try records.state.store.transaction(request)?.height else { return }
+        guard let height = try records.state.place(of: request)?.height else { return }
         // A Patient says more to the officer than the Linkage that came with it.
         for row in rows.filter({ $0.type == "Patient" }) + rows where !row.isPrivate {
             guard
