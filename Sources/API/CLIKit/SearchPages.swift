@@ -47,7 +47,10 @@ package struct SearchPages {
             }
         }
         let isCount = own.contains { $0["url"]?.string?.firstRange(of: "_summary=count") != nil }
-        if !isBundle, bundle["entry"] == nil, let total, total != "0" || isCount {
+        let isEmpty = bundle.items("entry").allSatisfy {
+            $0["search"]?["mode"]?.isString("outcome") == true
+        }
+        if !isBundle, isEmpty, let total, total != "0" || isCount {
             Output.line("\(total) found")
         }
     }

@@ -39,6 +39,7 @@ extension RouteContext {
             : handlers.sections(
                 .patientSearch(words: words, isEmpty: isMissing), for: call.caller)
         let hold = try node.access.hold(on: caller.person)
+        let isOfOwn = try finder.isLimitedToTeam("Patient")
         return Response.page(
             page.html { html in
                 html.element("h1", localized("Find a patient"))
@@ -46,6 +47,7 @@ extension RouteContext {
                     html.element("p", [("role", "status")], ConsolePage.sentence(problem.message))
                 } else if hold == nil || !found.isEmpty {
                     FindPage.count(&html, words, matches)
+                    html.ownPatientsNote(if: isOfOwn)
                 }
                 if let hold {
                     html.element(
@@ -69,6 +71,16 @@ extension RouteContext {
                 guard !found.isEmpty else { return }
                 FindPage.list(&html, found, node.access)
             }, status: problem == nil ? .ok : .serviceUnavailable)
+    }
+}
+
+extension HTML {
+    /// Says that a list lacks other staff's patients, whether or not there are any.
+    ///
+    /// - Parameter isLimited: `RecordReader.isLimitedToTeam` for the listed type.
+    package mutating func ownPatientsNote(if isLimited: Bool) {
+        guard isLimited else { return }
+        paragraph(localized("Only the patients whom you treat are listed."), style: "quiet")
     }
 }
 

@@ -142,6 +142,14 @@ enum SearchBundle {
                 BundleWriter.Entry(
                     resource: OperationOutcome.json(withheld.issues), searchMode: .outcome))
         }
+        if page.isOfOwnPatients {
+            let issue = Issue(
+                .suppressed, severity: .information,
+                "this search covers only the patients whom you treat or were given access to")
+            writer.append(
+                BundleWriter.Entry(
+                    resource: OperationOutcome.json([issue]), searchMode: .outcome))
+        }
         if !page.unread.isEmpty {
             let issue = Issue(
                 .exception, severity: .warning,

@@ -33,7 +33,9 @@ struct DemoClient: Sendable {
 
     /// The elements of one array in the response.
     func list(_ name: String, at target: String) async throws -> [JSONView] {
-        try await get(target)?.items(name) ?? []
+        let items = try await get(target)?.items(name) ?? []
+        // A search's notices are no results.
+        return items.filter { $0["search"]?["mode"]?.isString("outcome") != true }
     }
 
     @discardableResult

@@ -142,6 +142,22 @@ extension Index {
         }
     }
 
+    /// Visits all rules, in no order.
+    package func forEachRule(
+        _ visit: (_ subject: Identifier, _ source: Digest, _ bytes: [UInt8]) throws -> Void
+    ) throws {
+        try look { db in
+            let found = try db.rows("SELECT subject, source, bytes FROM rules")
+            while let row = try found.next() {
+                // A `RuleReaders` row has no source.
+                guard let subject = row.identifier(0), let source = Digest(row.buffer(1)) else {
+                    continue
+                }
+                try visit(subject, source, row.bytes(2))
+            }
+        }
+    }
+
     /// Whether any rule may hide something.
     package var hasForbiddingRules: Bool {
         get throws { try look { try $0.integer("SELECT 1 FROM rules WHERE forbids = 1") != nil } }

@@ -44,6 +44,11 @@ final class ChartOpenings: Sendable {
         }
     }
 
+    /// The charts that a person has opened, and maybe some that have closed again.
+    func subjects(of person: Identifier) -> [Identifier] {
+        open.withLock { $0.keys.filter { $0.person == person }.map(\.subject) }
+    }
+
     func reason(for subject: Identifier, by person: Identifier, nowMs: UInt64) -> OpeningReason? {
         open.withLock { $0[Key(person: person, subject: subject)] }
             .flatMap { $0.untilMs > nowMs ? $0.reason : nil }

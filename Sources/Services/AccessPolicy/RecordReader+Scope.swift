@@ -1,5 +1,6 @@
 import AccessAudit
 import Contracts
+import FHIR
 import Identity
 import LedgerCore
 import RecordStore
@@ -13,7 +14,50 @@ extension RecordReader {
     package var scope: IndexScope {
         guard !seesAll else { return .whole }
         let filter = LabelFilter()
-        return IndexScope { row in
+        var scope = judging(filter)
+        guard environment.needsRelationship else { return scope }
+        scope.bound = { query in
+            guard !query.clauses.contains(where: \.isOfFew), try isLimitedToTeam(query.type) else {
+                return nil
+            }
+            if let known = filter.reach.withLock({ $0 }) { return known }
+            let found = try reach()
+            filter.reach.withLock { $0 = .some(found) }
+            return found
+        }
+        return scope
+    }
+
+    /// Whether the caller reads a type's records only for the patients whom they treat.
+    package func isLimitedToTeam(_ type: String) throws -> Bool {
+        guard caller.member == access.member, caller.isStaff, PatientCompartment.includes(type)
+        else { return false }
+        let ordinary = AccessedData(record: caller.person, type: type, subject: nil, dataMs: 0)
+        return try policy(for: ordinary, .read).needsRelationship
+    }
+
+    /// A clause that matches at least all that a member of a treating team may read; `nil` where
+    /// that is too much, or cannot be listed.
+    private func reach() throws -> IndexClause? {
+        // An earlier release's entries have no `TeamMark`.
+        guard granted.isEmpty, !access.opens(to: caller.person),
+            records.index.reindexing.state.upgrade == nil
+        else { return nil }
+        let caseload = try Caseload(of: caller, access)
+        var patients = try caseload.patients()
+        patients.formUnion(access.openings.subjects(of: caller.person))
+        patients.formUnion(access.waitingWork.subjects)
+        patients.formUnion(try access.rules.subjects(openTo: caller.person))
+        patients.formUnion(try ownSubjects())
+        guard patients.count <= Caseload.patientsMax else { return nil }
+        if linkSource != nil {
+            patients.formUnion(try patients.flatMap { try records.index.merged(with: $0) })
+        }
+        return .any([.subject(anyOf: Array(patients)), caseload.ownEntries, TeamMark.isUnbound])
+    }
+
+    private func judging(_ filter: LabelFilter) -> IndexScope {
+        IndexScope { row in
             let found = try records.index.found(row)
             let label = LabelFilter.Key(
                 subject: row.subject, type: row.type, sensitivity: found.data.sensitivity.bits)
@@ -68,6 +112,8 @@ private final class LabelFilter: Sendable {
     private static let verdictsMax = 200_000
 
     let verdicts = Mutex<[Key: Verdict]>([:])
+    /// What `RecordReader.reach` gave, once a query has needed it.
+    let reach = Mutex<IndexClause??>(nil)
 
     func keep(_ verdict: Verdict, for key: Key) {
         verdicts.withLock { verdicts in

@@ -74,6 +74,11 @@ extension RecordReader {
             nextCursor: page.nextCursor, withheld: withheld,
             sealedDocuments: sealed, unread: unread)
         result.included = versions.filter { !matches.contains($0.row.locator) }
+        result.isOfOwnPatients = try plans.contains {
+            // Whoever finds no Patient by her number must not conclude that she is new.
+            let namesPatient = $0.type != "Patient" && $0.clauses.contains(where: \.isOfFew)
+            return try !namesPatient && isLimitedToTeam($0.type)
+        }
         result.summary = query.summary
         result.elements = query.elements
         return result

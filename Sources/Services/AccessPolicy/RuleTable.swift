@@ -48,12 +48,33 @@ package final class RuleTable: Sendable {
             recentRules += rules.count
         }
     }
+    /// The patients who have a rule that may permit local staff something. It only grows until the
+    /// node restarts, so that it is complete for a query on any commit.
+    private struct Permits {
+        /// By the person whom the rule names; `nil` for a rule that names a group.
+        var subjects: [Identifier?: Set<Identifier>] = [:]
+        /// Whether it has the rules from before the node started.
+        var isComplete = false
+
+        mutating func add(_ rule: AccessRule, about subject: Identifier, at own: Identifier) {
+            guard rule.kind != .objection else { return }
+            switch rule.provision.whom {
+            case .anyone: subjects[nil, default: []].insert(subject)
+            case .staff(let member), .role(_, let member), .attribute(_, let member),
+                .team(_, let member):
+                if member == own { subjects[nil, default: []].insert(subject) }
+            case .people(let people):
+                for person in people { subjects[person, default: []].insert(subject) }
+            }
+        }
+    }
     private let index: RecordIndex
     /// This node's member.
     private let member: Identifier
     private let state: Mutex<State>
     private let writing = Mutex(())
     private let voided = Mutex<Set<Digest>>([])
+    private let permits = Mutex(Permits())
 
     /// Cache limits per generation: lookups, and rules (about 250 bytes each).
     private static let recentMax = 4_096
@@ -91,6 +112,25 @@ package final class RuleTable: Sendable {
         return rules
     }
 
+    /// At least the patients whose rules permit one of this member's staff something. The first
+    /// call reads all rules.
+    func subjects(openTo person: Identifier) throws -> Set<Identifier> {
+        if !permits.withLock({ $0.isComplete }) {
+            try index.ask { index in
+                try index.forEachRule { subject, source, bytes in
+                    guard let rule = AccessRule(source: source, bytes: bytes) else {
+                        throw IndexError.altered
+                    }
+                    permits.withLock { $0.add(rule, about: subject, at: member) }
+                }
+            }
+        }
+        return permits.withLock { permits in
+            permits.isComplete = true
+            return permits.subjects[nil, default: []].union(permits.subjects[person] ?? [])
+        }
+    }
+
     /// A patient's objections to another member's staff that affect any of these purposes, on any
     /// of the Patients that were merged into one.
     package func objections(
@@ -114,6 +154,11 @@ package final class RuleTable: Sendable {
     package func put(
         _ all: [(rules: [AccessRule], source: Digest, subject: Identifier)]
     ) throws {
+        permits.withLock { permits in
+            for (rules, _, subject) in all {
+                for rule in rules { permits.add(rule, about: subject, at: member) }
+            }
+        }
         let all = all.map { rules, source, subject in
             SourcedRules(from: source, about: subject, rules.flatMap { $0.stored(at: member) })
         }

@@ -53,7 +53,7 @@ struct SearchPlan {
         var matches: [Identifier: Bool] = [:]
         while true {
             let assumed = Assumptions()
-            let once = IndexScope { [matches] row in
+            var once = IndexScope { [matches] row in
                 guard try scope.admits(row) else { return false }
                 let others = try standIns(for: row, reader).filter { matches[$0] != false }
                 if !others.isEmpty, !others.contains(where: { matches[$0] == true }) {
@@ -61,6 +61,7 @@ struct SearchPlan {
                 }
                 return others.isEmpty
             }
+            once.bound = scope.bound
             let page = try index.page(queries, in: once)
             let byType = assumed.standIns.withLock { $0 }
             for (type, lists) in byType {

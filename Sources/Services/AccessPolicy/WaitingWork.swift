@@ -48,6 +48,9 @@ package final class WaitingWork: Sendable {
         items.withLock { $0[kind] = byPatient }
     }
 
+    /// The patients of whom something waits, for whomever.
+    var subjects: [Identifier] { items.withLock { $0.values.flatMap(\.keys).compactMap(\.self) } }
+
     /// The basis on which a person treats a patient; `nil` if nothing waits for them.
     func basis(
         for subject: Identifier, _ person: Identifier, holding roles: [Role], isNamed: Bool,

@@ -2,44 +2,63 @@ import CivilTime
 package import LedgerCore
 import SearchIndex
 
-/// A visit that is under way: a stay until a day after its end, any other for a day from its start.
-package struct CurrentVisit {
-    package let row: VersionRow
-    /// Whether it is an inpatient stay or an emergency visit.
-    package let isStay: Bool
+/// What an Encounter's index entries say about when and where it takes place.
+struct VisitTerms {
+    private(set) var status = ""
+    private(set) var isStay = false
     /// The ids of the Locations that it names.
-    fileprivate let locations: [String]
+    private(set) var locations: [String] = []
+    private var period: (startMs: Int64, endMs: Int64)?
+    private let writtenMs: Int64
 
     fileprivate static let open = ["arrived", "in-progress", "onleave", "triaged"]
     private static let stays: Set = ["ACUTE", "EMER", "IMP", "NONAC", "OBSENC", "SS"]
 
-    fileprivate init?(_ row: VersionRow, _ entries: [SearchEntry], atMs ms: Int64) {
-        var isOpen = false
-        var isStay = false
-        var period: (startMs: Int64, endMs: Int64)?
-        var locations = [String]()
+    init(_ row: VersionRow, _ entries: [SearchEntry]) {
+        writtenMs = row.lastUpdatedMs
         for entry in entries {
             switch (entry.parameter, entry.value) {
-            case ("status", .token(_, let code)): isOpen = Self.open.contains(code)
+            case ("status", .token(_, let code)): status = code
             case ("class", .token(_, let code)): isStay = Self.stays.contains(code)
             case ("date", .date(let lowMs, let highMs, _)): period = (lowMs, highMs)
             case ("location", .reference(_, let id)): locations.append(id)
             default: continue
             }
         }
-        let startMs = period?.startMs ?? row.lastUpdatedMs
-        // A finished visit that states no end is not taken to have lasted until it was written.
-        let statedEndMs = period.flatMap { $0.endMs > ms + Self.yearMs ? nil : $0.endMs }
-        let lastMs = isStay ? statedEndMs ?? (isOpen ? ms : startMs) : startMs
-        guard isOpen || period != nil, startMs <= ms + Duration.hours(1).signedMs,
-            lastMs >= ms - Duration.days(1).signedMs
-        else { return nil }
-        self.row = row
-        self.isStay = isStay
-        self.locations = locations
     }
 
-    private static let yearMs = Duration.days(365).signedMs
+    fileprivate var startMs: Int64 { period?.startMs ?? writtenMs }
+
+    /// The time from which it counts for one more day; `nil` if it never counts.
+    var lastMs: Int64? {
+        let isOpen = Self.open.contains(status)
+        guard isOpen || status == "finished" && period != nil else { return nil }
+        // A finished visit that states no end is not taken to have lasted until it was written.
+        let latestMs = writtenMs + Duration.days(365).signedMs
+        let statedEndMs = period.flatMap { $0.endMs > latestMs ? nil : $0.endMs }
+        return isStay ? statedEndMs ?? (isOpen ? period?.endMs ?? .max : startMs) : startMs
+    }
+}
+
+/// A visit that is under way: a stay until a day after its end, any other for a day from its start.
+package struct CurrentVisit {
+    package let row: VersionRow
+    /// Whether it is an inpatient stay or an emergency visit.
+    package let isStay: Bool
+    fileprivate let locations: [String]
+
+    /// How long a visit counts after its `VisitTerms.lastMs`.
+    package static let afterMs = Duration.days(1).signedMs
+
+    fileprivate init?(_ row: VersionRow, _ entries: [SearchEntry], atMs ms: Int64) {
+        let terms = VisitTerms(row, entries)
+        guard let lastMs = terms.lastMs, lastMs >= ms - Self.afterMs,
+            terms.startMs <= ms + Duration.hours(1).signedMs
+        else { return nil }
+        self.row = row
+        isStay = terms.isStay
+        locations = terms.locations
+    }
 }
 
 /// Staff who treat a patient without being named: those on duty for a visit or an order.
@@ -48,17 +67,17 @@ extension RecordIndex {
     private static let locationLevelsMax = 8
 
     /// The types of the active orders that each role carries out.
-    private static let orderTypes: [Role: String] = [
+    package static let orderTypes: [Role: String] = [
         .laboratoryTechnician: "ServiceRequest", .pharmacist: "MedicationRequest",
         .radiographer: "ServiceRequest",
     ]
 
     /// A patient's visits at this member that are under way.
     package func currentVisits(of patient: Identifier, atMs ms: Int64) throws -> [CurrentVisit] {
-        let sinceMs = ms - Duration.days(1).signedMs
+        let sinceMs = ms - CurrentVisit.afterMs
         let recent = DateMatch(.greaterOrEqual, lowMs: sinceMs, highMs: sinceMs)
         let state = IndexClause.any([
-            Self.status(CurrentVisit.open),
+            Self.status(VisitTerms.open),
             .all([Self.status(["finished"]), .date(parameter: "date", anyOf: [recent])]),
         ])
         return try own("Encounter", [.subject(anyOf: [patient]), state]).compactMap { row in
@@ -131,18 +150,27 @@ extension RecordIndex {
 
     /// The people whose PractitionerRole names a place of the visit, or one that it is part of.
     package func staff(of visit: CurrentVisit, atMs ms: Int64) throws -> Set<Identifier> {
-        var places = Set(visit.locations)
-        var level = visit.locations
+        let assignments = try assignments(at: places(around: visit.locations))
+        return Set(try assignments.flatMap { try people(behind: $0.reference, atMs: ms) })
+    }
+
+    /// The ids of some Locations, and of those that they are part of.
+    package func places(around locations: [String]) throws -> [String] {
+        var places = Set(locations)
+        var level = locations
         for _ in 0..<Self.locationLevelsMax {
             level = try level.compactMap { try current(type: "Location", fhirID: $0) }
                 .flatMap { try references("partof", of: $0.record).map(\.id) }
                 .filter { places.insert($0).inserted }
         }
+        return places.sorted()
+    }
+
+    /// This member's PractitionerRoles that name one of these Locations, also ended ones.
+    package func assignments(at places: [String]) throws -> [VersionRow] {
         guard !places.isEmpty else { return [] }
-        let targets = places.sorted().map { ReferenceMatch(type: "Location", id: $0) }
-        let assignments = try own(
-            "PractitionerRole", [.reference(parameter: "location", anyOf: targets)])
-        return Set(try assignments.flatMap { try people(behind: $0.reference, atMs: ms) })
+        let targets = places.map { ReferenceMatch(type: "Location", id: $0) }
+        return try own("PractitionerRole", [.reference(parameter: "location", anyOf: targets)])
     }
 
     private func own(_ type: String, _ clauses: [IndexClause]) throws -> [VersionRow] {

@@ -39,11 +39,11 @@ package enum TreatmentMark {
             !resource.isNegated
         else { return [] }
         let period = resource["period"] ?? resource
-        // An order is a point in time; an appointment counts even before its start.
-        let start = type == "Appointment" ? nil : period["start"]
+        // An order is a point in time; an appointment is prepared on the day before.
+        let earlyMs = type == "Appointment" ? Duration.days(1).signedMs : 0
         let end = period["end"] ?? resource["authoredOn"]
         let due = resource["occurrenceDateTime"] ?? resource["occurrencePeriod"]?["end"]
-        let startMs = start?.string.flatMap { FHIRTime.range($0)?.lowMs } ?? 0
+        let startMs = (period["start"]?.string.flatMap { FHIRTime.range($0)?.lowMs } ?? 0) - earlyMs
         let isOver = type.hasSuffix("Request") || over.contains(status)
         let statedMs = end?.string.flatMap { FHIRTime.range($0)?.highMs }
         let isRunning = type == "MedicationRequest" && running.contains(status)
@@ -67,6 +67,31 @@ package enum TreatmentMark {
             else { return nil }
             return row.who
         }
+    }
+
+    /// Whom a record's entries name, each with the end.
+    static func participants(in entries: [SearchEntry]) -> [(who: CareParticipant, endMs: Int64)] {
+        entries.compactMap { entry in
+            guard entry.parameter == parameter, case .token(_, let code) = entry.value else {
+                return nil
+            }
+            return read(code).map { ($0.who, $0.endMs) }
+        }
+    }
+
+    /// Whether a record that names nobody, or the member as a whole, is for all staff. A
+    /// prescription, a laboratory or imaging order, and an order or plan that names nobody are only
+    /// for their author.
+    static func isForAllStaff(_ type: String, _ entries: [SearchEntry]) -> Bool {
+        if ["Appointment", "Encounter"].contains(type) { return true }
+        let departments = ["108252007", "363679005", "LAB", "RAD", "imaging", "laboratory"]
+        let isNarrow = entries.contains { entry in
+            guard case .token(_, let code) = entry.value else { return false }
+            return entry.parameter == "category"
+                ? type == "ServiceRequest" && departments.contains(code)
+                : entry.parameter == parameter && read(code)?.who == .anybody
+        }
+        return !isNarrow && type != "MedicationRequest"
     }
 
     /// Decodes an entry's period and participant.
@@ -127,22 +152,11 @@ extension RecordIndex {
         return nil
     }
 
-    /// Whether a record that names nobody, or the member as a whole, is for all staff. A
-    /// prescription, a laboratory or imaging order, and an order or plan that names nobody are only
-    /// for their author.
+    /// Whether a record that names nobody in particular is for all staff, or is this person's.
     private func isForAllStaff(_ record: Identifier, or person: Identifier) throws -> Bool {
         guard let row = try current(record: record) else { return false }
-        if ["Appointment", "Encounter"].contains(row.type) { return true }
         let entries = try ask { try $0.entries(record) }
-        let departments = ["108252007", "363679005", "LAB", "RAD", "imaging", "laboratory"]
-        let isNarrow = entries.contains { entry in
-            guard case .token(_, let code) = entry.value else { return false }
-            return entry.parameter == "category"
-                ? row.type == "ServiceRequest" && departments.contains(code)
-                : entry.parameter == TreatmentMark.parameter
-                    && TreatmentMark.read(code)?.who == .anybody
-        }
-        return !isNarrow && row.type != "MedicationRequest"
+        return TreatmentMark.isForAllStaff(row.type, entries)
             || RoleMark.isWritten(by: person, entries)
     }
 

@@ -81,7 +81,7 @@ struct LoadWorkReader {
         var work = [LoadWork]()
         let entries = root["entry"].map { Array($0.elements) } ?? []
         let parts = BundleParts(entries)
-        for (index, entry) in entries.enumerated() {
+        for (index, entry) in entries.enumerated() where !Self.isNotice(entry) {
             guard let resource = entry["resource"] ?? (isHistory ? Self.deletion(entry) : nil)
             else {
                 if isHistory { throw Self.unversioned(file, entry: index) }
@@ -101,6 +101,14 @@ struct LoadWorkReader {
             work.append(.entry(place, file: digest, content: content, source: resource))
         }
         return work
+    }
+
+    /// Whether an entry of a search's page only informs. One that warns of a failure is refused.
+    private static func isNotice(_ entry: JSONView) -> Bool {
+        entry["search"]?["mode"]?.isString("outcome") == true
+            && (entry["resource"]?.items("issue") ?? []).allSatisfy {
+                $0["severity"]?.isString("information") == true
+            }
     }
 
     private static func unversioned(_ file: LoadPlan.File, entry: Int) -> ClientError {

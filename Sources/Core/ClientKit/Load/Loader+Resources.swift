@@ -158,8 +158,9 @@ extension Loader {
             ClientRequest(
                 .get, RequestTarget.encoded("/fhir/\(reference.query)"),
                 headers: [("Accept", Loader.fhirJSON)]))
-        let entries = try JSONDocument(parsing: answer.body).root["entry"]?.elements.map { $0 }
-        guard let entries, entries.count == 1, let found = entries[0]["resource"],
+        let entries = try JSONDocument(parsing: answer.body).root.items("entry")
+            .filter { $0["search"]?["mode"]?.isString("outcome") != true }
+        guard entries.count == 1, let found = entries[0]["resource"],
             let type = found["resourceType"]?.string, let id = found["id"]?.string
         else { return false }
         return reference.held == "\(type)/\(id)"

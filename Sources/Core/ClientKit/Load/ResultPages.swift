@@ -12,7 +12,9 @@ struct ResultPages {
         let hasNext = bundle.items("link").contains { $0["relation"]?.isString("next") == true }
         hasNextLink = hasNextLink || hasNext
         hasLastPage = hasLastPage || !hasNext
-        entries += bundle.items("entry").count
+        entries += bundle.items("entry").count {
+            $0["search"]?["mode"]?.isString("outcome") != true
+        }
         total = max(total, bundle["total"]?.integer ?? 0)
     }
 

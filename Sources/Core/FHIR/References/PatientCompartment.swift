@@ -16,6 +16,11 @@ package enum PatientCompartment {
         return all.first { ReferenceTarget($0).typeName == "Patient" } ?? all.first
     }
 
+    /// Whether resources of a type can name their patient.
+    package static func includes(_ type: String) -> Bool {
+        type == "Patient" || !SearchTables.shared.compartmentPaths(of: type).isEmpty
+    }
+
     /// The literal texts of all references that may name a patient of this resource, in that order
     /// of preference: those to a Patient and `urn:` ones.
     package static func references(of resource: JSONView) -> [String] {

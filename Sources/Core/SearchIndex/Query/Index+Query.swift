@@ -25,7 +25,7 @@ extension Index {
         return try read { db in
             let postings = try Postings(db)
             let planners = try queries.compactMap {
-                try QueryPlanner($0, after: cursor, scope, self, postings)
+                try planner($0, after: cursor, scope, postings)
             }
             let run = QueryRun(matcher: Matcher(postings, scope, for: planning.judgesFor))
             if first.countOnly {
@@ -51,6 +51,23 @@ extension Index {
                 linked: matches.flatMap(\.linked).filter { known.insert($0.record).inserted })
         }
     }
+
+    /// Plans a query within the scope's bound, unless its few candidates are quicker to judge.
+    private func planner(
+        _ query: IndexQuery, after cursor: IndexCursor?, _ scope: IndexScope, _ postings: Postings
+    ) throws -> QueryPlanner? {
+        let plain = try QueryPlanner(query, after: cursor, scope, self, postings)
+        guard let bound = scope.bound, let plain,
+            try plain.looksAtAll || plain.hasCandidates(atLeast: Self.boundedFrom),
+            let clause = try bound(query)
+        else { return plain }
+        var bounded = query
+        bounded.clauses.insert(clause, at: 0)
+        return try QueryPlanner(bounded, after: cursor, scope, self, postings)
+    }
+
+    /// Judging so many candidates costs about as much as working out a scope's bound.
+    private static let boundedFrom = 16
 
     /// Visits every match of a query as of one commit, in no order and however long it takes. It
     /// reads only the columns that an access decision needs.

@@ -1,8 +1,14 @@
 /// The rows that a caller may see. A query checks each match before it is counted, listed or ends a
 /// page, so hidden rows change no response.
 package struct IndexScope: Sendable {
+    /// Gives a clause that every admitted row of a query matches, so that a query with many
+    /// candidates need not look at the others; `nil` for none. It is called within the query.
+    package typealias Bound = @Sendable (IndexQuery) throws -> IndexClause?
+
     /// `nil` admits everything.
     private let judge: (@Sendable (IndexRow) throws -> Bool)?
+    /// It changes what a query costs, and never what it finds.
+    package var bound: Bound?
 
     /// Admits everything: for internal work and unrestricted callers.
     package static let whole = IndexScope(judge: nil)

@@ -97,6 +97,9 @@ struct QueryPlanner {
         return driver.remaining.isEmpty ? try driver.sought.count(postings) : nil
     }
 
+    /// Whether it looks at every value of a parameter, so that its candidates are not estimated.
+    var looksAtAll: Bool { driver?.sought.seek.looksAtAll ?? false }
+
     /// Whether counting would look at so many rows.
     func hasCandidates(atLeast limit: Int) throws -> Bool {
         guard let driver else { return try countAll(upTo: limit) == limit }

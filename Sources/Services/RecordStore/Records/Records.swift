@@ -322,6 +322,8 @@ package struct SearchPage: Sendable {
     /// The number of the searched patients' end-to-end encrypted documents, which might also match.
     /// First page only.
     package let sealedDocuments: Int
+    /// Whether it covers only the caller's own patients, whether or not others would match.
+    package var isOfOwnPatients = false
     /// Matches that cannot be read at the moment.
     package var unread: [VersionRow] = []
     /// By `_include` and `_revinclude`.

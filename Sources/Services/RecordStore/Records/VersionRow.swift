@@ -92,8 +92,9 @@ package struct IndexedVersion: Sendable {
         let unclassified = isScreened ? UnclassifiedMark.entries(of: served) : []
         let isUnfiled = patient == nil && sidecar.origin == nil
         let identifiers = isUnfiled ? PatientIdentifierMark.entries(of: served, row) : []
+        let found = SearchIndexer.entries(of: served, parameters: parameters) + marks
         entries =
-            SearchIndexer.entries(of: served, parameters: parameters) + marks + more
+            found + more + TeamMark.entries(of: row, sidecar, found)
             + ContextMark.entries(of: served, sidecar) + SealedMark.entries(of: served)
             + AwaitedMark.entries(awaited) + unclassified + identifiers + contributed(served)
         access.dataMs = IndexedVersion.timeMs(entries, served) ?? row.lastUpdatedMs

@@ -191,14 +191,15 @@ struct AccessReportCommand: RouteCommand {
             nothing: "no reads to review"
         ) { report in
             report.reads.map(Self.line) + (report.openings ?? []).map(\.line)
-                + (report.failedLogIns ?? []).map(\.line)
+                + (report.failedLogIns ?? []).map(\.line) + report.omissions
         }
     }
 
     /// The reader, the patient, the reasons, and the numbers of the audit events.
     private static func line(_ read: ReadReport.Read) -> String {
         [
-            AccessText.person(read.person, name: read.personName), read.patient,
+            AccessText.person(read.person, name: read.personName),
+            AccessText.patient(read.patient, name: read.patientName),
             read.reasons.joined(separator: ","),
             "events: " + read.receipts.map(String.init).joined(separator: ","),
             read.records.map { "records: \($0)" },
@@ -214,6 +215,12 @@ enum AccessText {
     /// A name with the start of the id, or the whole id if there is no name.
     static func person(_ id: String, name: String?) -> String {
         name.map { "\($0) (\(id.prefix(idDigits)))" } ?? id
+    }
+
+    /// `Patient/id` with the name, if the reader may know it.
+    static func patient(_ reference: String?, name: String?) -> String? {
+        guard let reference, let name else { return reference }
+        return "\(reference) (\(name))"
     }
 
     /// The step that decided an access. It ends the line, so that a name cannot imitate it.

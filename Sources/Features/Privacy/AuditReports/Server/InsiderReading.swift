@@ -87,7 +87,11 @@ extension AccessControl {
                     general[id] = isGeneral
                     if isGeneral { receipt.rule = "" }
                 }
-                try report.add(receipt) { try care.isOf($0, by: $1, day: $2) }
+                // The access decision knew who was on duty at the time; today's records may not.
+                let isOnTeam =
+                    receipt.rule == AccessStep.relationship.rawValue
+                    && OpeningReason(receipt) == nil
+                try report.add(receipt, isOnTeam: isOnTeam) { try care.isOf($0, by: $1, day: $2) }
             }
             last = newest.number
         }

@@ -65,10 +65,13 @@ package struct InsiderReport: Sendable {
 
     /// Adds an audit event. Events must be added in the order of their numbers.
     ///
-    /// - Parameter isTreated: whether a person was involved in the patient's care on a day, which
-    ///   is counted from 1970.
+    /// - Parameters:
+    ///   - isOnTeam: whether the reader was on the treating team, if only by being on duty. Unless
+    ///     `isTreated` holds too, the read is reported where the two have a personal tie.
+    ///   - isTreated: whether a person was involved in the patient's care by name on a day, which
+    ///     is counted from 1970.
     package mutating func add(
-        _ receipt: WireAccessReceipt,
+        _ receipt: WireAccessReceipt, isOnTeam: Bool = false,
         isTreated: (_ subject: Identifier, _ by: Identifier, _ day: UInt64) throws -> Bool
     ) rethrows {
         guard let pair = Pair(receipt), let kind = AccessNote.Kind(rawValue: receipt.kind),
@@ -86,10 +89,15 @@ package struct InsiderReport: Sendable {
                 read.day = day
             }
             isExplained = read.isTreated
-            if !isExplained { read.add(receipt, isExport: kind == .export) }
+            if !isExplained {
+                read.add(receipt, isExport: kind == .export)
+                read.isOfStranger = read.isOfStranger || !isOnTeam
+            }
             reads[pair] = read
         }
-        if !isExplained || kind == .export { opened.add(pair, receipt.number, on: day) }
+        if !(isExplained || isOnTeam) || kind == .export {
+            opened.add(pair, receipt.number, on: day)
+        }
     }
 
     /// Each reader and patient with reads that have no known justification.
@@ -116,18 +124,19 @@ package struct InsiderReport: Sendable {
     ) -> [Suspicion] {
         let bulk = opened.found.merging(listed.found) { $0.union($1) }
         var found: [Identifier: [Suspicion]] = [:]
-        let strangers = Dictionary(unexplained.map { ($0.person, 1) }, uniquingKeysWith: +)
+        let strangers = Dictionary(
+            reads.filter(\.value.isOfStranger).map { ($0.key.person, 1) }, uniquingKeysWith: +)
         for pair in Set(reads.keys).union(bulk.keys) {
             let patient = patients[pair.subject]
             guard patient?.person != pair.person else { continue }
             let read = reads[pair] ?? Reads()
-            var reasons =
-                read.count > 0 ? InsiderReport.reasons(staff[pair.person], patient) : []
+            var reasons: [Reason] = read.isOfStranger ? [.noRelationship] : []
+            if read.count > 0 { reasons += InsiderReport.ties(staff[pair.person], patient) }
             let isGlance =
                 !read.isTaken && max(read.count, read.records) <= InsiderReport.glancesMax
                 && InsiderReport.inexcusable.isDisjoint(with: reasons)
             let many = bulk[pair] ?? []
-            guard !isGlance || !many.isEmpty else { continue }
+            guard !isGlance && !reasons.isEmpty || !many.isEmpty else { continue }
             if !many.isEmpty { reasons.append(.bulk) }
             found[pair.person, default: []].append(
                 Suspicion(
@@ -159,10 +168,10 @@ package struct InsiderReport: Sendable {
     private static let explaining = Set(
         [AccessStep.emergency, .duty, .order, .consent].map(\.rawValue))
 
-    /// The reasons to review a read by somebody who does not treat the patient.
-    private static func reasons(_ reader: Party?, _ patient: Party?) -> [Reason] {
-        var reasons = [Reason.noRelationship]
-        guard let patient else { return reasons }
+    /// What might make a reader who is not named in a patient's care curious about her.
+    private static func ties(_ reader: Party?, _ patient: Party?) -> [Reason] {
+        guard let patient else { return [] }
+        var reasons: [Reason] = []
         if patient.isStaff { reasons.append(.coWorker) }
         if let reader {
             if !reader.families.isDisjoint(with: patient.families) { reasons.append(.sameName) }
@@ -238,6 +247,8 @@ private struct Reads {
     var count = 0
     /// The number of records that they showed.
     var records = 0
+    /// Whether one of the requests came from outside the treating team.
+    var isOfStranger = false
     /// Whether one of the requests was an export.
     var isTaken = false
     /// The numbers of the first audit events.

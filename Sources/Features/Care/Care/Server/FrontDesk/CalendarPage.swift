@@ -64,8 +64,10 @@ struct CalendarPage: CareHandler {
             top = try await PatientQueue(care: care).queue()
         }
         let heading = view.move == nil ? localized("Front desk") : localized("Move appointment")
+        let isOfOwn = try care.reader.isLimitedToTeam("Appointment")
         return await page(title: heading, kind: "desk") { html in
             html.styleSheet("care.css")
+            html.ownPatientsNote(if: isOfOwn)
             top?(&html)
             html.section(title, id: "appointments") { html in
                 Self.controls(view, today: today, clinicians, &html)

@@ -40,6 +40,8 @@ extension AuditReportsFeature: PageContributor {
 extension AccessLogHandler {
     /// Entries of the page, those with the most reasons first. Each opens a Patient for its name.
     private static let suspicionsShown = 200
+    /// The newest openings; the command line lists them all.
+    private static let openingsShown = 1_000
 
     /// GET /access-report: the insider report in sentences.
     func insiderPage() async throws -> Response {
@@ -48,7 +50,8 @@ extension AccessLogHandler {
         let findings = try await node.findings(sinceMs: now - min(now, Duration.days(days).ms))
         let found = findings.reads
         let failures = try await failedLogIns(in: findings).map { WorkItem($0.line, path: nil) }
-        let opened = try await openings(in: findings).map { opening in
+        let newest = try await openings(in: findings, atMost: Self.openingsShown)
+        let opened = newest.map { opening in
             let id = opening.patient?.split(separator: "/").last
             return WorkItem(opening.line, path: id.map { "/patients/\($0)/access" })
         }
@@ -89,16 +92,23 @@ extension AccessLogHandler {
             html.section(
                 "Charts opened with a reason", id: "openings", listing: opened, empty: "None.")
             if findings.openings.count > opened.count {
-                html.paragraph("Earlier ones are not shown.", style: "quiet")
+                html.paragraph(
+                    "\(findings.openings.count - opened.count) earlier ones are not shown. "
+                        + "The command cairn access-log report lists them all.", style: "quiet")
             }
             html.section("Failed logins", id: "failed-logins", listing: failures, empty: "None.")
+            if findings.failedLogIns.count > failures.count {
+                html.paragraph("Less frequent ones are not shown.", style: "quiet")
+            }
         }
     }
 }
 
 extension InsiderReport.Suspicion {
     fileprivate var extent: String {
-        "\(Counted.text(records, "record")). This reader opened records of "
+        let own = "\(Counted.text(records, "record"))."
+        guard patients > 0 else { return own }
+        return "\(own) This reader opened records of "
             + "\(Counted.text(patients, "patient")) without a reason on record."
     }
 }

@@ -5,6 +5,8 @@ struct ReadReport: Codable {
     struct Read: Codable {
         let person: String
         let personName, patient: String?
+        /// Only for a privacy officer.
+        let patientName: String?
         let reasons: [String]
         /// The numbers of the audit events.
         let receipts: [UInt64]
@@ -16,13 +18,14 @@ struct ReadReport: Codable {
     /// A chart that a clinician opened by giving a reason.
     struct Opening: Codable {
         let person: String
-        let personName, patient: String?
+        let personName, patient, patientName: String?
         let reason: OpeningReason
         let lastMs: UInt64
 
         var line: String {
             let reader = AccessText.person(person, name: personName)
-            return "\(reader) opened \(patient ?? "an erased chart"), "
+            let chart = AccessText.patient(patient, name: patientName)
+            return "\(reader) opened \(chart ?? "an erased chart"), "
                 + "last on \(FHIRTime.minute(Int64(clamping: lastMs))). \(reason.sentence)"
         }
     }
@@ -46,6 +49,17 @@ struct ReadReport: Codable {
     let reads: [Read]
     let openings: [Opening]?
     let failedLogIns: [FailedLogIns]?
+    /// How many more entries there are than are listed. Openings are all listed.
+    let omittedReads, omittedFailedLogIns: Int?
+
+    /// What a reader must know about the entries that are left out.
+    var omissions: [String] {
+        [(omittedReads, "suspicious reads"), (omittedFailedLogIns, "kinds of failed login")]
+            .compactMap { count, what in
+                guard let count, count > 0 else { return nil }
+                return "\(count) more \(what) are not shown; choose a shorter period"
+            }
+    }
 }
 
 extension AccessLogHandler {
@@ -68,41 +82,59 @@ extension AccessLogHandler {
     /// GET /api/v1/access/report: whoever sees it leaves a receipt for each patient in it.
     func accessReport() async throws -> ReadReport {
         let days = try reportedDays()
-        var request = try reader.request
-        request.purpose = .hoperat
         let now = clock()
         let backMs = Duration.days(days).ms
         let findings = try await node.findings(sinceMs: now - min(now, backMs))
         let found = findings.reads.prefix(Self.reportedMax)
-        try await node.access.log.keep(
-            request, Set(found.map(\.subject)).sorted().map { AccessNote(.listing, of: $0, nil) })
+        let patients = try await patientNames(of: found.map(\.subject))
         let names = try await names(of: found.map(\.person))
+        let failures = try await failedLogIns(in: findings)
         return ReadReport(
             reads: try found.map { read in
                 ReadReport.Read(
                     person: "\(read.person)", personName: names[read.person],
                     patient: try node.reference(ofSubject: read.subject),
-                    reasons: read.reasons.map(\.rawValue), receipts: read.receipts,
-                    records: read.records, patients: read.patients)
-            }, openings: try await openings(in: findings),
-            failedLogIns: try await failedLogIns(in: findings))
+                    patientName: patients[read.subject], reasons: read.reasons.map(\.rawValue),
+                    receipts: read.receipts, records: read.records, patients: read.patients)
+            }, openings: try await openings(in: findings), failedLogIns: failures,
+            omittedReads: findings.reads.count - found.count,
+            omittedFailedLogIns: findings.failedLogIns.count - failures.count)
     }
 
     /// The newest first. Whoever sees them leaves an audit event for each patient.
-    func openings(in findings: AuditFindings) async throws -> [ReadReport.Opening] {
-        let all = findings.openings.sorted { $0.value > $1.value }.prefix(Self.reportedMax)
+    func openings(in findings: AuditFindings, atMost limit: Int = .max) async throws
+        -> [ReadReport.Opening]
+    {
+        let all = findings.openings.sorted { $0.value > $1.value }.prefix(limit)
         guard !all.isEmpty else { return [] }
-        var request = try reader.request
-        request.purpose = .hoperat
-        try await node.access.log.keep(
-            request, Set(all.map(\.key.subject)).sorted().map { AccessNote(.listing, of: $0, nil) })
+        let patients = try await patientNames(of: all.map(\.key.subject))
         let names = try await names(of: all.map(\.key.person))
         return try all.map { opening, lastMs in
             ReadReport.Opening(
                 person: "\(opening.person)", personName: names[opening.person],
-                patient: try node.reference(ofSubject: opening.subject), reason: opening.reason,
-                lastMs: lastMs)
+                patient: try node.reference(ofSubject: opening.subject),
+                patientName: patients[opening.subject], reason: opening.reason, lastMs: lastMs)
         }
+    }
+
+    /// Audits that a report lists these patients, and gives a privacy officer their names.
+    private func patientNames(of subjects: [Identifier]) async throws -> [Identifier: String] {
+        var known: [(subject: Identifier, row: VersionRow)] = []
+        var gone: [AccessNote] = []
+        for subject in Set(subjects).sorted() {
+            let rows = try records.index.records(ofSubject: subject, type: "Patient")
+            if let row = rows.first(where: { !$0.deleted }) {
+                known.append((subject, row))
+            } else {
+                gone.append(AccessNote(.listing, of: subject, nil))
+            }
+        }
+        var request = try reader.request
+        request.purpose = .hoperat
+        if !gone.isEmpty { try await node.access.log.keep(request, gone) }
+        let traced = try await handlers.tracedPatients(known.map(\.row), call)
+        guard request.caller.holds(.privacyOfficer) else { return [:] }
+        return Dictionary(uniqueKeysWithValues: zip(known.map(\.subject), traced.map(\.name)))
     }
 
     /// The most frequent first.
