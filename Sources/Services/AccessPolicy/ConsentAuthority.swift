@@ -105,7 +105,7 @@ package struct ConsentAuthority: Sendable {
                 speaker.capacity.rawValue == basis.capacity,
                 speaker.except.codes.allSatisfy(terms.untouched.contains),
                 !basis.forbidsOthers(than: records.committer.member) || terms.mayForbidOthers,
-                speaker.untilMs == 0 || 1...speaker.untilMs ~= basis.untilMs
+                speaker.untilMs == 0 || 1...speaker.untilMs ~= terms.endMs(of: basis)
             else { throw ConsentGrantor.refusal }
         case .open(let basis) where basis.capacity == Capacity.staff.rawValue:
             // An order overrides objections, so only the node opens one, based on stored records.

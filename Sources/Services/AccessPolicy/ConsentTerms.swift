@@ -39,8 +39,19 @@ extension AccessRule {
         }
         self.untouched = untouched
         fromMs = opened.fromMs
-        untilMs = opened.untilMs
+        untilMs = terms.endMs(of: opened)
     }
+}
+
+extension WireShareTerms {
+    /// When a basis with these terms expires, in ms since 1970; 0 for never. The end of a
+    /// guardianship is not on the ledger, where it would show the child's date of birth.
+    package func endMs(of opened: WireOpenBasis) -> UInt64 {
+        [untilMs, opened.untilMs].filter { $0 != 0 }.min() ?? 0
+    }
+
+    /// Whether the guardianship under which they were signed has run out.
+    package func haveExpired(atMs timeMs: UInt64) -> Bool { untilMs != 0 && untilMs <= timeMs }
 }
 
 extension AccessRule.Provision {

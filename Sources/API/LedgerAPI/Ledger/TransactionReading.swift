@@ -3,6 +3,7 @@ import FeatureKit
 import HTTPKit
 import HTTPTypes
 import Hummingbird
+import Identity
 import LedgerCore
 package import LedgerRuntime
 import NodeSupport
@@ -23,7 +24,16 @@ extension LedgerHandler {
         if accept.contains(where: { $0.type == Response.protobuf }) {
             return Response.bytes(found.transaction.bytes, mediaType: Response.protobuf)
         }
-        return try .json(encoding: TransactionReport(found, ledger.reader))
+        var report = try TransactionReport(found, ledger.reader)
+        let signed = ledger.reader.state.signed(found.transaction)
+        let caller = try caller
+        if signed.id != found.transaction.id, caller.holds(.auditor),
+            caller.member == node.identity.member
+        {
+            report.signer = signed.intent.author
+            report.signed = Hex.encode(signed.bytes)
+        }
+        return try .json(encoding: report)
     }
 }
 
@@ -40,6 +50,10 @@ package struct TransactionReport: Codable, APIDescribed {
     let writes: [Write]
     /// When the node claims to have accepted a deferred write.
     let claimedMs: UInt64?
+    /// The patient or guardian in whose place the node signed, for her member's auditors.
+    var signer: Identifier?
+    /// The transaction that she signed, in hex.
+    var signed: String?
 
     struct Signature: Codable {
         let scheme, purpose: String

@@ -444,6 +444,12 @@ package nonisolated struct WireShareTerms: @unchecked Sendable {
     set {_uniqueStorage()._stated = newValue}
   }
 
+  /// when its signer's guardianship ends, often a birthday; 0: the ledger says
+  package var untilMs: UInt64 {
+    get {_storage._untilMs}
+    set {_uniqueStorage()._untilMs = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1536,7 +1542,7 @@ nonisolated extension WireTermsProvision: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireShareTerms: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ShareTerms"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}secret\0\u{1}patient\0\u{1}records\0\u{1}provision\0\u{1}exceptions\0\u{1}speaker\0\u{1}legal\0\u{1}wanted\0\u{1}untouched\0\u{1}contexts\0\u{1}stated\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}secret\0\u{1}patient\0\u{1}records\0\u{1}provision\0\u{1}exceptions\0\u{1}speaker\0\u{1}legal\0\u{1}wanted\0\u{1}untouched\0\u{1}contexts\0\u{1}stated\0\u{3}until_ms\0")
 
   fileprivate class _StorageClass {
     var _secret: Data = Data()
@@ -1550,6 +1556,7 @@ nonisolated extension WireShareTerms: SwiftProtobuf.Message, SwiftProtobuf._Mess
     var _untouched: [String] = []
     var _contexts: [WireTermsContext] = []
     var _stated: String = String()
+    var _untilMs: UInt64 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1571,6 +1578,7 @@ nonisolated extension WireShareTerms: SwiftProtobuf.Message, SwiftProtobuf._Mess
       _untouched = source._untouched
       _contexts = source._contexts
       _stated = source._stated
+      _untilMs = source._untilMs
     }
   }
 
@@ -1600,6 +1608,7 @@ nonisolated extension WireShareTerms: SwiftProtobuf.Message, SwiftProtobuf._Mess
         case 9: try { try decoder.decodeRepeatedStringField(value: &_storage._untouched) }()
         case 10: try { try decoder.decodeRepeatedMessageField(value: &_storage._contexts) }()
         case 11: try { try decoder.decodeSingularStringField(value: &_storage._stated) }()
+        case 12: try { try decoder.decodeSingularUInt64Field(value: &_storage._untilMs) }()
         default: break
         }
       }
@@ -1645,6 +1654,9 @@ nonisolated extension WireShareTerms: SwiftProtobuf.Message, SwiftProtobuf._Mess
       if !_storage._stated.isEmpty {
         try visitor.visitSingularStringField(value: _storage._stated, fieldNumber: 11)
       }
+      if _storage._untilMs != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._untilMs, fieldNumber: 12)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1665,6 +1677,7 @@ nonisolated extension WireShareTerms: SwiftProtobuf.Message, SwiftProtobuf._Mess
         if _storage._untouched != rhs_storage._untouched {return false}
         if _storage._contexts != rhs_storage._contexts {return false}
         if _storage._stated != rhs_storage._stated {return false}
+        if _storage._untilMs != rhs_storage._untilMs {return false}
         return true
       }
       if !storagesAreEqual {return false}

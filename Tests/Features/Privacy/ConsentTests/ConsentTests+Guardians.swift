@@ -22,7 +22,7 @@ extension ConsentTests {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
-        try await hospital.put("Patient", "41")
+        let ward = try await hospital.put("Patient", "41")
         let consents = hospital.node.access.consents
         func relate(
             _ guardian: Speaking, _ id: String, _ code: String, _ period: String,
@@ -48,8 +48,13 @@ extension ConsentTests {
             guard let prepared else { continue }
             #expect(prepared.command.capacity == "guardian")
             let endMs = try #require(FHIRTime.range("2099-12-31")).highMs
-            #expect(prepared.command.untilMs == UInt64(endMs))
+            #expect(prepared.command.untilMs == 0, "the ledger would show a birthday")
             let given = try await guardian.give(.open(prepared.command))
+            try await TwoNodes.eventually("it is in force") {
+                consents.given(about: ward).contains(given)
+            }
+            let listed = try await consents.all(of: "41", for: guardian.person)
+            #expect(listed.first { $0.id == given }?.draft.untilMs == UInt64(endMs))
             let changes = hospital.records.committer.indexer.changes
             try await TwoNodes.eventually("guardians were looked at") { changes.guarded.isEmpty }
             // It ends, or turns out to be another child's.

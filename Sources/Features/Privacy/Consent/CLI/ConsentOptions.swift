@@ -183,7 +183,8 @@ struct ConsentOptions: ParsableArguments {
             }
             let (command, patient) = try await client.prepareConsent(
                 ConsentDocument.json(draft, subject: "Patient/\(subject)"), statute: statute)
-            guard draft.isMeant(by: command, as: kind), command.statute == statute ?? "" else {
+            let statutes = statute.map { [$0, Consents.unlistedStatute] } ?? [""]
+            guard draft.isMeant(by: command, as: kind), statutes.contains(command.statute) else {
                 throw ClientError.unexpected(
                     what: "the prepared consent does not match the request")
             }

@@ -4,7 +4,7 @@ struct DutyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "duty", "Manage access required by law, such as infection reporting.",
         discussion: """
-            Requires the privacy-officer role. The ledger records the statute but not the patient. \
+            Requires the privacy-officer role. The ledger does not name the patient. \
             A legal duty overrides the patient's objections.
             """, examples: "open 41 --statute ifsg-7 --for Office --purpose pubhlth", "list",
         "end 07be…",

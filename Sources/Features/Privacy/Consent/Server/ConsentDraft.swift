@@ -60,7 +60,7 @@ package struct ConsentDraft: Hashable, Sendable {
         records = try names(terms.records)
         contexts = try contextNames(terms.contexts)
         fromMs = basis.opened.fromMs
-        untilMs = basis.opened.untilMs
+        untilMs = terms.endMs(of: basis.opened)
         stated = terms.stated
         untouched = terms.untouched
         legal = terms.legal

@@ -25,7 +25,9 @@ extension Consents {
 
     private func rule(_ id: Digest, _ share: WireShareState) throws -> AccessRule {
         var rule = try copyRules.withLock { $0[id] } ?? read(id, share)
-        rule.untilMs = share.endedBy.isEmpty ? share.untilMs : 1
+        // A guardian's consent may end earlier than the ledger says.
+        let ends = [share.untilMs, rule.kind == .consent ? rule.untilMs : 0].filter { $0 != 0 }
+        rule.untilMs = share.endedBy.isEmpty ? ends.min() ?? 0 : 1
         return rule
     }
 

@@ -1,8 +1,8 @@
 import CairnKit
 
-/// A restore loses the terms of later objections: the patient, and whom she excluded. The ledger
-/// still names the signer. So an objection that a patient or guardian signed about this member's
-/// staff applies to all of them, in each of the signer's charts, until it is ended.
+/// A restore loses the terms of later objections: the patient, and whom she excluded. This member
+/// can still unseal the signer. So an objection that a patient or guardian signed about its staff
+/// applies to all of them, in each of the signer's charts, until it is ended.
 extension Consents {
     /// The patients whom a basis without terms may concern, if it is such an objection.
     private func subjects(closedBy basis: WireBasisState) throws -> [Identifier] {

@@ -46,6 +46,8 @@ package final class Consents: Sendable {
     /// The access that other members granted to this member's staff, by share.
     let copyRules = Mutex<[Digest: AccessRule]>([:])
     let merges: MergedConsents
+    /// When the guardians' rules in force expire, which the ledger does not know.
+    let expiries = Mutex<[Digest: (subject: Identifier, untilMs: UInt64)]>([:])
 
     init(_ context: NodeContext) {
         records = context.records
@@ -107,6 +109,11 @@ package final class Consents: Sendable {
         }
         guard command.untilMs == 0 || command.untilMs > max(command.fromMs, clock()) else {
             throw NodeError(.badRequest, "the period ends in the past or before it starts")
+        }
+        // Older releases cannot read such terms.
+        if speaker.untilMs != 0, try SealedSigners.areActive(records.state.overlay) {
+            terms.untilMs = speaker.untilMs
+            command.untilMs = draft.untilMs
         }
         let parameters = try records.state.parameters()
         let role = terms.provision.role
@@ -341,6 +348,7 @@ package final class Consents: Sendable {
             let subject = try records.index.subject(of: patient)
         {
             known.withLock { _ = $0.wards[guardian, default: []].insert(subject) }
+            if terms.untilMs != 0 { expiries.withLock { $0[id] = (subject, terms.untilMs) } }
             // The signer may no longer be the patient's guardian.
             records.committer.indexer.changes.noteGuardian(of: subject)
         }
@@ -360,6 +368,7 @@ package final class Consents: Sendable {
     func end(_ id: Digest, _ basis: WireBasisState) throws {
         noteEnd(id, basis)
         shares.lose(id, false)
+        expiries.withLock { $0[id] = nil }
         let others = known.withLock { known -> [Digest] in
             guard let patient = known.patients.removeValue(forKey: id) else { return [] }
             let others = (known.own[patient] ?? []).filter { $0 != id }

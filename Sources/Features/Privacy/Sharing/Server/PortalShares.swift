@@ -6,12 +6,13 @@ import Erasure
 // while its own records do not say that the signer is that patient or their guardian.
 
 extension ShareSender {
-    /// Whether a share must be withheld: it is suspended, was signed with a stolen key, is for a
-    /// result that was unlinked from its order, or is a `PortalConsent` whose signer no longer acts
-    /// for its patient.
+    /// Whether a share must be withheld: it is suspended, was signed with a stolen key or under a
+    /// guardianship that has run out, is for a result that was unlinked from its order, or is a
+    /// `PortalConsent` whose signer no longer acts for its patient.
     func isDisowned(_ given: Given) throws -> Bool {
         if access.suspendedShares.contains(given.id) { return true }
         if try rules.isVoid(given.id) || isUnlinkedResult(given) { return true }
+        if given.terms.haveExpired(atMs: clock()) { return true }
         guard given.terms.portalToken != nil else { return false }
         guard let person = Identifier(given.terms.speaker), let subject = try subject(of: given)
         else { return true }

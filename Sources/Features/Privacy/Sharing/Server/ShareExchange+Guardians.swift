@@ -6,6 +6,7 @@ extension ShareExchange {
     /// Ends what guardians said who are none any more, will be for a shorter time, or may not say
     /// as much any more. What fails keeps nothing else back, and is tried again.
     func endGuardianships() async throws {
+        access.consents.noteExpiredGuardianships()
         var problem: (any Error)?
         for (subject, change) in sender.changes.guarded {
             do {
@@ -32,6 +33,7 @@ extension ShareExchange {
             let person = Identifier(basis.opener)
         else { return false }
         let terms = try access.consents.keystore.shareTerms(basis.opened.terms)
+        if terms?.haveExpired(atMs: sender.engine.certainMs(sender.clock())) == true { return true }
         // A role is also revoked to suspend an account, which must not lift an objection.
         if basis.opened.kind == AccessRule.Kind.consent.rawValue {
             let roles = try sender.state.person(person).map(sender.state.roles(of:)) ?? []
@@ -39,7 +41,8 @@ extension ShareExchange {
         }
         let speaker = try sender.records.authority.guardian(
             person, for: subject, toConnect: terms?.portalToken != nil)
-        guard let speaker, speaker.untilMs >= basis.opened.untilMs else { return true }
+        let endMs = terms?.endMs(of: basis.opened) ?? basis.opened.untilMs
+        guard let speaker, speaker.untilMs >= endMs else { return true }
         guard let terms else { return false }
         // What it names may be erased by now, or more sensitive. Of that it says nothing, and the
         // rest holds.

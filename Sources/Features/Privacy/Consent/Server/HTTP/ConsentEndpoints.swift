@@ -34,7 +34,7 @@ extension ConsentFeature: EndpointProvider {
                 "a legal duty, given as a FHIR Consent",
                 query: [
                     .init(
-                        name: "statute", summary: "The statute's code, recorded on the ledger.",
+                        name: "statute", summary: "The statute's code.",
                         schema: APISchema.pattern("^[a-z0-9-]{1,64}$"), isRequired: true)
                 ])
         ) { try await ConsentHandler($0).prepare(isDuty: true) },

@@ -64,7 +64,7 @@ struct ConsentHandler: RouteHandler {
             let opened = duty.basis.opened
             let isKnown = try reader.lookup.demanded(by: duty.id).knows(duty.reference)
             return DutyList.Duty(
-                id: "\(duty.id)", statute: opened.statute, grantee: Hex.encode(opened.grantee),
+                id: "\(duty.id)", statute: duty.statute, grantee: Hex.encode(opened.grantee),
                 patient: isKnown ? duty.reference : nil, sinceMs: duty.basis.sinceMs,
                 untilMs: opened.untilMs == 0 ? nil : opened.untilMs)
         }
