@@ -30,6 +30,8 @@ package enum PrescriptionsFeature: NodeFeature, ContractProvider {
         context.services.add(
             pharmacy.channelPacks, as: (any BackgroundWorker).self, (any ChannelWorker).self)
         context.services.add(
+            pharmacy.handedPacks, as: (any BackgroundWorker).self, (any HandOverSource).self)
+        context.services.add(
             PrescriptionWorker(pharmacy: pharmacy, eraser: context.services[Eraser.self]),
             as: (any BackgroundWorker).self, (any BlockObserver).self, (any ErasureParticipant).self
         )
@@ -48,7 +50,7 @@ package enum PrescriptionsFeature: NodeFeature, ContractProvider {
 }
 
 extension PrescriptionsFeature: StoreOwner {
-    package static let stores = [CountedStock.declaration]
+    package static let stores = [CountedStock.declaration, HandedPacks.declaration]
 }
 
 extension PrescriptionsFeature: NoticeKindProvider {

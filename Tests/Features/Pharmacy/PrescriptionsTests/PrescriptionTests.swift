@@ -344,6 +344,7 @@ import Vault
             }
             try await net.pass(days: 11)
             #expect(try await pharmacist.ask("undo", ["dispense": reference]).shows("10 days"))
+            try await stage.hideWhichPacksFilledPrescriptions()
         }
     }
 }

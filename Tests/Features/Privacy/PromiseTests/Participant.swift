@@ -123,7 +123,9 @@ struct Participant: Sendable {
         ) { try await $0.inviteGuardian() },
         .init(QuestionnairesFeature.self) { try await $0.answerQuestionnaire() },
         .init(PatientHomeFeature.self) { try await $0.requestRefill() },
-        .init(PrescriptionsFeature.self, stores: ["counted-stock"]) { try await $0.prescribe() },
+        .init(PrescriptionsFeature.self, stores: ["counted-stock", "handed-packs"]) {
+            try await $0.prescribe()
+        },
         .init(
             InsuranceFeature.self, stores: ["withdrawn-bills"],
             idleRoutes: [

@@ -12,7 +12,8 @@ package enum PrescriptionContract: LedgerContract {
     package static let name = Contracts.Name.prescriptions
     package static let admitsNodes = true
     package static let versions = 1...packsVersion
-    /// Once it is active, a fill in a command of any version may name several packs.
+    /// Once it is active, a fill in a command of any version may name several packs. Only fills of
+    /// nodes before 0.9.0 name any, since a pack tells the medicine.
     package static let packsVersion: UInt32 = 2
 
     /// A thousand million units in one supply: insulin and vitamins are counted in large numbers.

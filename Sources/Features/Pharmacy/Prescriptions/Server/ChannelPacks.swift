@@ -79,11 +79,7 @@ struct ChannelPacks: Sendable {
         guard let earlier = try binding(of: check.code.token, on: channel),
             try ledger.fill(earlier.fill) == nil
         else { return nil }
-        guard earlier.fill == fill else {
-            throw NodeError(
-                .conflict, "nothing was dispensed; an unfinished dispense holds this pack",
-                hint: "repeat that request with its Idempotency-Key, or wait 5 minutes")
-        }
+        guard earlier.fill == fill else { throw Pharmacy.unfinished }
         check.ignoreDispense(nowMs: ledger.nowMs)
         return earlier
     }
@@ -100,7 +96,7 @@ struct ChannelPacks: Sendable {
         return Binding(fill: fill, deadlineMs: deadlineMs, encrypted: box)
     }
 
-    /// Submits decoys, so that a fill without a pack looks to main like `bind`.
+    /// Submits decoys, so that a fill without a channel's pack looks to main like `bind`.
     func bindNothing() async { await submitDecoys(isAnchored: true) { _ in true } }
 
     /// Follows the refusal or the undoing of a fill that names no pack on main.

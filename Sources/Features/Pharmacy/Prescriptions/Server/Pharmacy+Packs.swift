@@ -51,9 +51,6 @@ extension Pharmacy {
             guard let pack = check.pack, Identifier(pack.holder) == member, pack.shipment.isEmpty
             else { throw NodeError(.conflict, "\(lead) is not in your stock") }
         }
-        if scans.count(where: { $0.ledger.isMain }) > 1 {
-            try ledger.requireActive(PrescriptionContract.packsVersion)
-        }
     }
 
     /// Compares a product with a prescription. A pack has the name that its maker registered.
@@ -87,7 +84,7 @@ extension Pharmacy {
         return first
     }
 
-    /// Submits a fill with its packs on main, and after those in private channels.
+    /// Takes the packs from the stock, and then submits their fill, which names none of them.
     func attempt(
         _ id: Identifier, _ token: PrescriptionToken, _ quantity: Amount, _ scans: [ScannedPack],
         _ redeemed: Redeemed, _ pharmacist: Caller, approve: () async throws -> Supply
@@ -98,6 +95,11 @@ extension Pharmacy {
             earlier[scan.token] = try channelPacks.resume(
                 &scans[place].check, on: scan.ledger, for: id)
         }
+        let onMain = scans.filter(\.ledger.isMain).map(\.token)
+        var resumed = Set<Identifier>()
+        for (place, scan) in scans.enumerated() where scan.ledger.isMain {
+            if try handedPacks.resume(&scans[place].check, for: id) { resumed.insert(scan.token) }
+        }
         let fill = try command(id, token, quantity, scans, redeemed, pharmacist)
         let supply = try await approve()
         let counted = scans.isEmpty ? supply.name : nil
@@ -106,13 +108,13 @@ extension Pharmacy {
         }
         var bindings = [Identifier: ChannelPacks.Binding]()
         func release() async {
-            if scans.isEmpty { await channelPacks.release(nil) }
+            if onMain.count == scans.count { await channelPacks.release(nil) }
             // An earlier attempt's fill may still be on its way.
             for (pack, binding) in bindings where earlier[pack] == nil {
                 await channelPacks.release(pack, refused: binding)
             }
         }
-        if scans.isEmpty { await channelPacks.bindNothing() }
+        if onMain.count == scans.count { await channelPacks.bindNothing() }
         do {
             for scan in scans where !scan.ledger.isMain {
                 bindings[scan.token] = try await channelPacks.bind(
@@ -123,8 +125,14 @@ extension Pharmacy {
             throw error
         }
         let earliest = bindings.values.min { $0.deadlineMs < $1.deadlineMs }
-        let refusal = try await submit(fill, id, token, redeemed, supply, pharmacist, earliest)
+        var refusal = try await handedPacks.take(onMain, for: id)
+        if refusal == nil {
+            refusal = try await submit(fill, id, token, redeemed, supply, pharmacist, earliest)
+        }
         if refusal != nil {
+            for pack in onMain where !resumed.contains(pack) {
+                try handedPacks.release(pack, from: id)
+            }
             await release()
             if let counted { try stock.withdraw(id, from: counted) }
         }

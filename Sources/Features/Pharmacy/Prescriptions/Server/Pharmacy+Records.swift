@@ -48,7 +48,6 @@ extension Pharmacy {
         var made = WireFillState()
         var command = WirePrescriptionCommand()
         made.quantity = fill.quantity
-        made.pack = fill.pack
         made.atMs = ledger.nowMs
         command.fill = fill
         let body = try await resource(id, made, memo, redeemed, supply, token.record, pharmacist)
@@ -90,6 +89,7 @@ extension Pharmacy {
             let named = memo.caller(at: member), let source = try ledger.state.record(token.record),
             let custodian = Identifier(source.custodian)
         else { return }
+        try handedPacks.restore(memo.packs, of: id, fill)
         for pack in memo.packs where fill.undoneMs != 0 { await channelPacks.settleSoon(pack) }
         let pharmacist = asking.flatMap { $0.person == named.person ? $0 : nil } ?? named
         let fhirID = DispenseRecord.id(of: id)

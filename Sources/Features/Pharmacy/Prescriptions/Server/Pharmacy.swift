@@ -38,6 +38,7 @@ final class Pharmacy: Sendable {
     let pending: PatientRecordStore<PendingSupply>
     let turns = KeyedMutex()
     let channelPacks: ChannelPacks
+    let handedPacks: HandedPacks
     let stock: CountedStock
 
     init(_ issuer: Issuer, _ context: NodeContext) throws {
@@ -47,6 +48,7 @@ final class Pharmacy: Sendable {
         pending = PatientRecordStore(context)
         packs = services[SupplyChain.self]
         channelPacks = ChannelPacks(issuer.ledger, context)
+        handedPacks = try HandedPacks(issuer.ledger, context)
         stock = try CountedStock(issuer.ledger, context)
         formulary = services[FormularyStore.self]
         calls = services[MemberCalls.self]
@@ -277,7 +279,6 @@ final class Pharmacy: Sendable {
         memo.prescriber = redeemed.view.signature.person.bytes.field
         memo.name(pharmacist)
         var fill = WireFillPrescription()
-        fill.pack = scans.filter { $0.ledger.isMain }.map(\.token).packed.field
         fill.prescription = redeemed.view.id.bytes.field
         fill.fill = id.bytes.field
         fill.quantity = quantity.thousandths
@@ -288,6 +289,10 @@ final class Pharmacy: Sendable {
     }
 
     private static let erased = NodeError(.gone, "this prescription was permanently erased")
+
+    static let unfinished = NodeError(
+        .conflict, "nothing was dispensed; an unfinished dispense holds this pack",
+        hint: "repeat that request with its Idempotency-Key, or wait 5 minutes")
 
     static let unknownDispense = NodeError(
         .notFound, "this member has made no such dispense",

@@ -92,14 +92,10 @@ struct PrescriptionLedger: Sendable {
         }
     }
 
-    func requireActive(_ version: UInt32 = Contracts.version) throws {
-        let name = Contracts.Name.prescriptions.rawValue
-        guard try !ContractVersions.isActive(name, version, state.overlay) else { return }
+    func requireActive() throws {
+        guard try !isActive else { return }
         throw NodeError(
-            .conflict,
-            version == PrescriptionContract.packsVersion
-                ? "a dispense takes one pack until this network activates version 2 of \(name)"
-                : "this network has not activated the contract \(name)",
+            .conflict, "this network has not activated the contract prescriptions",
             hint: "an administrator proposes it with `cairn network activate`")
     }
 

@@ -95,7 +95,7 @@ extension SupplyChain {
             try (answers[holder] ?? []).map { (try name(of: holder), $0) }
         }
         var (steps, readings) = SupplyChain.replay(events, pack: uri)
-        // A prescription's dispense is on the ledger alone.
+        // A prescription's dispense has no event.
         if pack.status == .dispensed, !pack.fill.isEmpty {
             steps.append(
                 Journey.Step(
@@ -158,7 +158,7 @@ extension SupplyChain {
 
     /// A unit with the holders and containers that it had on the ledgers shared with a member.
     private func history(of token: Identifier, for other: Identifier) throws -> WirePackState? {
-        let all = try shared(with: other).compactMap { try $0.overlay.pack(token) }
+        let all = try shared(with: other).compactMap { try on($0).overlay.pack(token) }
         guard all.count > 1 else { return all.first }
         var unit = all.first { $0.away.isEmpty } ?? all[0]
         var seen = Set([Identifier](packed: unit.holder))

@@ -83,7 +83,12 @@ extension SupplyChain {
         if !pack.formerHolders.isEmpty, try !ledgers.main.isSettled(receipt) {
             answer.message += "; its last transfer is not confirmed by enough members yet"
         }
-        guard Identifier(pack.holder) == member else { return answer }
+        guard Identifier(pack.holder) == member else {
+            if check.verdict == .genuine, pack.shipment.isEmpty, home.isMain {
+                answer.message += "; only its holder knows whether it was handed out"
+            }
+            return answer
+        }
         answer.isInStock = pack.status == .active && pack.shipment.isEmpty
         if pack.status == .dispensed, records.clock() <= pack.statusMs + Packs.undoMs {
             answer.undoUntil = Instant.format(Int64(clamping: pack.statusMs + Packs.undoMs))
@@ -106,10 +111,15 @@ extension SupplyChain {
     {
         var held: [(token: Identifier, lot: WireLotState, holding: WireLotHolding)] = []
         let isFrozen = try bridge(to: ledger).isFrozen
+        let unreported = try unreportedPacks()
         for token in try tokens(after: StateKey.holdingPrefix(of: member)) {
             guard let lot = try overlay.lot(token.bytes),
                 var holding = try overlay.holding(token, of: member)
             else { continue }
+            for pack in unreported[token] ?? [] {
+                holding[keyPath: pack.coldChainBroken ? \.coldChainBroken : \.available] -= 1
+                holding.dispensed += 1
+            }
             // The stock returns to main, but a recall still concerns what was dispensed here.
             if isFrozen {
                 if holding.dispensed + holding.destroyed == 0, lot.recalledMs == 0 { continue }

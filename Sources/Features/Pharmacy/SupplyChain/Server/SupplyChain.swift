@@ -47,11 +47,21 @@ package final class SupplyChain: Sendable {
         other === ledger ? self : SupplyChain(self, on: other)
     }
 
-    var overlay: StateOverlay { ledger.isMain ? records.state.overlay : channelOverlay }
+    var overlay: StateOverlay { ledger.isMain ? mainOverlay : channelOverlay }
     var repository: EventRepository { services[EventRepository.self] }
 
-    /// Submits steps in order, in as few transactions as their limits allow.
+    /// Submits steps in order. None takes a pack that was handed over on prescription.
     func submit(_ steps: [PlannedStep]) async throws {
+        let taken = ledger.isMain ? steps.flatMap(\.takenUnits) : []
+        guard !taken.isEmpty else { return try await submitCommands(of: steps) }
+        try await withStock {
+            try await leaveOutHandOvers(from: taken)
+            try await submitCommands(of: steps)
+        }
+    }
+
+    /// Takes as few transactions as their limits allow.
+    private func submitCommands(of steps: [PlannedStep]) async throws {
         var command = WirePacksCommand()
         var bytes = 0
         var cost = 0
@@ -72,7 +82,7 @@ package final class SupplyChain: Sendable {
         if !command.steps.isEmpty { try await submit(command) }
     }
 
-    private func submit(_ command: WirePacksCommand) async throws {
+    func submit(_ command: WirePacksCommand) async throws {
         let committed = try await ledger.engine.act(
             .packs, Wire.encode(command), nowMs: records.clock())
         if let reason = committed.refusal { throw NodeError(refusing: reason) }

@@ -1,0 +1,156 @@
+import CairnKit
+import PrescriptionsContract
+import SupplyChain
+import SupplyChainContract
+
+/// The packs on main that this member has handed over on prescription.
+///
+/// A pack's maker and sellers recognise its token, so a fill neither names nor changes its packs.
+/// Only their holder can dispense or ship them, so it is enough that its own node knows. A pack is
+/// noted before its fill is submitted, and counts only while the ledger has that fill. Main learns
+/// of it weeks later, among many others.
+struct HandedPacks: Sendable {
+    private struct Note: Codable, Sendable {
+        let fill: Identifier
+        let atMs: UInt64
+    }
+
+    /// A pack whose fill can no longer be undone.
+    struct Due {
+        let pack, product: Identifier
+        let prescription: Digest
+    }
+
+    static let declaration = StoreDeclaration("handed-packs")
+    /// A report has at least so many products, each from at least so many prescriptions.
+    static let crowd = 5
+    /// Reports follow the calendar, so that their times point to no fill.
+    private static let periodMs = Duration.days(30).ms
+    /// By then a fill has been made or not, and cannot be undone.
+    private static let settledMs = PrescriptionContract.undoMs + Duration.days(1).ms
+    /// How long a pack waits for its fill: longer than the window of a node's transaction.
+    private static let waitingMs = Duration.minutes(5).ms
+    private static let reportPause = Duration.seconds(3_600)
+
+    private let ledger: PrescriptionLedger
+    private let packs: SupplyChain
+    private let notes: FeatureStore<Note>
+    private let jobs: RetryQueue<Bool>
+
+    init(_ ledger: PrescriptionLedger, _ context: NodeContext) throws {
+        self.ledger = ledger
+        packs = context.services[SupplyChain.self]
+        notes = try FeatureStore(Self.declaration, context)
+        jobs = RetryQueue("pack-reports", context.services)
+    }
+
+    private var records: Records { ledger.access.records }
+
+    /// When a note's fill took the pack; `nil` if it did not, or gave it back.
+    private func takenMs(_ pack: Identifier, _ note: Note) throws -> UInt64? {
+        guard let fill = try ledger.fill(note.fill) else {
+            return ledger.nowMs <= note.atMs + Self.waitingMs ? note.atMs : nil
+        }
+        // Another attempt at the same fill may have had other packs.
+        let memo = FillMemo(decrypting: fill.memo, of: note.fill, records)
+        return fill.undoneMs == 0 && memo?.packs.contains(pack) != false ? fill.atMs : nil
+    }
+
+    /// Whether an interrupted attempt at this fill holds the pack. Throws if another fill's does.
+    func resume(_ check: inout PackCheck, for fill: Identifier) throws -> Bool {
+        guard let earlier = try handOver(of: check.code.token)?.fill,
+            try ledger.fill(earlier) == nil
+        else { return false }
+        guard earlier == fill else { throw Pharmacy.unfinished }
+        check.ignoreDispense(nowMs: ledger.nowMs)
+        return true
+    }
+
+    /// Takes all of the packs for a fill that is about to be submitted, or says why it takes none.
+    func take(_ tokens: [Identifier], for fill: Identifier) async throws -> RefusalReason? {
+        guard !tokens.isEmpty else { return nil }
+        return try await packs.withStock {
+            let nowMs = ledger.nowMs
+            var trial = ledger.state.overlay
+            for pack in tokens {
+                guard try handOver(of: pack)?.fill ?? fill == fill else { return .packDispensed }
+                do {
+                    try Packs.dispense(
+                        pack: pack, fill: [], by: ledger.access.member, atMs: nowMs, state: &trial)
+                } catch let refusal as Refusal {
+                    return refusal.reason
+                }
+            }
+            for pack in tokens { try notes.write(Note(fill: fill, atMs: nowMs), as: pack) }
+            return nil
+        }
+    }
+
+    /// Returns a pack to the stock after its fill was refused.
+    func release(_ pack: Identifier, from fill: Identifier) throws {
+        guard try ledger.fill(fill) == nil else { return }
+        try notes.update(pack) { if $0?.fill == fill { $0 = nil } }
+    }
+
+    /// Notes the packs of a fill that is newer than the backup from which this node was restored.
+    func restore(_ tokens: [Identifier], of id: Identifier, _ fill: WireFillState) throws {
+        for token in tokens where try fill.undoneMs == 0 && handOver(of: token) == nil {
+            guard try ledger.state.overlay.pack(token)?.canExit(with: ledger.access.member) == true
+            else { continue }
+            try notes.write(Note(fill: id, atMs: fill.atMs), as: token)
+        }
+    }
+
+    /// Those of the packs that hide each other in one report. The others wait for a later one.
+    static func reportable(_ due: [Due]) -> [Identifier] {
+        let products = Dictionary(grouping: due, by: \.product).values
+            .filter { Set($0.map(\.prescription)).count >= crowd }
+        return products.count >= crowd ? products.joined().map(\.pack) : []
+    }
+
+    /// Reports the packs that were settled when this period began, and drops obsolete notes.
+    func report() async throws {
+        let nowMs = ledger.nowMs
+        let state = ledger.state.overlay
+        var due = [Due]()
+        for (token, note) in try notes.all() {
+            try notes.update(token) { if let note = $0, try isObsolete(token, note) { $0 = nil } }
+            guard let takenMs = try takenMs(token, note),
+                takenMs + Self.settledMs < nowMs - nowMs % Self.periodMs,
+                let fill = try ledger.fill(note.fill), let prescription = Digest(fill.prescription),
+                let pack = try state.pack(token), let lot = try state.lot(pack.lot),
+                let product = Identifier(lot.product),
+                PackVerdict(pack, lot, nowMs: nowMs) == .genuine,
+                Identifier(pack.holder) == ledger.access.member, pack.shipment.isEmpty
+            else { continue }
+            due.append(Due(pack: token, product: product, prescription: prescription))
+        }
+        try await packs.report(handedOver: Self.reportable(due))
+    }
+
+    /// A note outlasts its report for as long as the contract would let the pack be restocked.
+    private func isObsolete(_ token: Identifier, _ note: Note) throws -> Bool {
+        let blockMs = records.committer.engine.head.tip.timeMs
+        guard try takenMs(token, note) != nil else { return note.atMs + Self.settledMs < blockMs }
+        guard let pack = try ledger.state.overlay.pack(token) else { return false }
+        return pack.status != .active && pack.statusMs + Self.settledMs < blockMs
+    }
+}
+
+extension HandedPacks: HandOverSource {
+    func candidates() throws -> [Identifier] { try notes.names() }
+
+    func handOver(of pack: Identifier) throws -> (fill: Identifier, atMs: UInt64)? {
+        guard let note = try notes.read(pack) else { return nil }
+        return try takenMs(pack, note).map { (note.fill, $0) }
+    }
+}
+
+extension HandedPacks: PrimaryWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        await jobs.run(startingWith: [true]) { job in
+            if environment.servesRecords() { try await report() }
+            jobs.add(job, after: Self.reportPause)
+        }
+    }
+}

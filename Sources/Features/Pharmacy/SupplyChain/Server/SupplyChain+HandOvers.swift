@@ -1,0 +1,120 @@
+package import CairnKit
+import SupplyChainContract
+import SwiftProtobuf
+
+/// Knows the packs that this member has handed over on prescription. Main shows them in stock until
+/// they are reported, so this node keeps them from being dispensed or shipped again.
+package protocol HandOverSource: Sendable {
+    /// The packs for which `handOver` may have an answer.
+    func candidates() throws -> [Identifier]
+    /// The fill that has taken a pack, or is about to.
+    func handOver(of pack: Identifier) throws -> (fill: Identifier, atMs: UInt64)?
+}
+
+extension SupplyChain {
+    private static let stockKey = "packs stock"
+
+    private var handOvers: (any HandOverSource)? { services.all((any HandOverSource).self).first }
+
+    /// Main's state, in which the packs that this member has handed over are dispensed.
+    var mainOverlay: StateOverlay {
+        let main = records.state
+        let member = member
+        let handOvers = handOvers
+        return StateOverlay(
+            contracts: main.registry,
+            base: { bytes in
+                let key = StateKey(bytes: bytes)
+                let value = try main.overlay.value(key)
+                guard let value, let token = key.packToken else { return value }
+                var pack = try Wire.entry(WirePackState.self, from: value)
+                guard Identifier(pack.holder) == member,
+                    let handOver = try handOvers?.handOver(of: token)
+                else { return value }
+                pack.status = .dispensed
+                pack.statusMs = handOver.atMs
+                pack.fill = handOver.fill.bytes.field
+                pack.parent = [UInt8]().field
+                return Wire.encode(pack)
+            }, members: { try main.members() })
+    }
+
+    /// By lot, the packs that were handed over and that its ledger still counts as stock.
+    func unreportedPacks() throws -> [Identifier: [WirePackState]] {
+        guard ledger.isMain, let handOvers else { return [:] }
+        var byLot = [Identifier: [WirePackState]]()
+        for token in try handOvers.candidates() where try handOvers.handOver(of: token) != nil {
+            guard let pack = try ledger.overlay.pack(token), pack.status == .active,
+                let lot = Identifier(pack.lot)
+            else { continue }
+            byLot[lot, default: []].append(pack)
+        }
+        return byLot
+    }
+
+    /// Runs `body` while nothing else takes packs from this member's stock on main.
+    package func withStock<Value>(_ body: () async throws -> Value) async rethrows -> Value {
+        let turn = await records.turns.take([Self.stockKey])
+        defer { turn.end() }
+        return try await body()
+    }
+
+    /// Takes packs that were handed over out of the containers that are about to move.
+    ///
+    /// - Throws: `NodeError` if one of the units itself was handed over since it was checked.
+    func leaveOutHandOvers(from units: [Identifier]) async throws {
+        guard let handOvers else { return }
+        let candidates = Set(try handOvers.candidates())
+        guard !candidates.isEmpty else { return }
+        let state = ledger.overlay
+        let named = Set(units)
+        var byParent = [Identifier: [Identifier]]()
+        for unit in units where try state.pack(unit) != nil {
+            for (token, pack) in try state.contents(of: [unit]) where candidates.contains(token) {
+                guard try handOvers.handOver(of: token) != nil else { continue }
+                guard !named.contains(token), let parent = Identifier(pack.parent) else {
+                    throw NodeError(refusing: .packDispensed)
+                }
+                byParent[parent, default: []].append(token)
+            }
+        }
+        for (parent, packs) in byParent {
+            try await submitStep {
+                $0.disaggregate.parent = parent.bytes.field
+                $0.disaggregate.units = packs.sorted().packed.field
+            }
+        }
+    }
+
+    /// Tells main that packs were dispensed, in an order that says nothing of their fills.
+    package func report(handedOver packs: [Identifier]) async throws {
+        let sorted = packs.sorted()
+        for first in stride(from: 0, to: sorted.count, by: Packs.transferUnitsMax) {
+            let some = Array(sorted[first...].prefix(Packs.transferUnitsMax))
+            try await submitStep { $0.dispense = some.packed.field }
+        }
+    }
+
+    private func submitStep(_ fill: (inout WirePackStep) -> Void) async throws {
+        var random = SystemRandomNumberGenerator()
+        var step = WirePackStep()
+        step.id = Identifier(using: &random).bytes.field
+        fill(&step)
+        var command = WirePacksCommand()
+        command.steps = [step]
+        try await submit(command)
+    }
+}
+
+extension PlannedStep {
+    /// The units that it takes from the stock, or packs into a container.
+    var takenUnits: [Identifier] {
+        switch step.step {
+        case .ship(let shipping): [Identifier](packed: shipping.units)
+        case .aggregate(let packing): [Identifier](packed: packing.units)
+        case .dispense(let units), .destroy(let units): [Identifier](packed: units)
+        case .cross(let crossing): [Identifier](packed: crossing.send)
+        default: []
+        }
+    }
+}
