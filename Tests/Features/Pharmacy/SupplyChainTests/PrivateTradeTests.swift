@@ -231,13 +231,15 @@ struct Trade {
     }
 
     /// The first transaction of a command, which is all that a node leaves if it is killed then.
-    func begin(on name: String, _ fill: (inout WirePackStep) throws -> Void) async throws {
+    func begin(on name: String, at member: Int = 1, _ fill: (inout WirePackStep) throws -> Void)
+        async throws
+    {
         var step = WirePackStep()
         var command = WirePacksCommand()
         try fill(&step)
         step.id = PackToken.hash("step", "\(UUID())").bytes.field
         command.steps = [step]
-        let done = try await net[1].node.ledgers.require(name).engine
+        let done = try await net[member].node.ledgers.require(name).engine
             .act(.packs, Wire.encode(command), nowMs: net.nowMs)
         try #require(done.refusal == nil)
     }

@@ -1,4 +1,3 @@
-import ChannelsContract
 import Contracts
 import FHIR
 import FeatureKit
@@ -19,23 +18,15 @@ extension Trade {
         let pack = hidden[2]
         try await counter.dispense(hidden[0], key: "a", fails: "already dispensed")
         try await counter.dispense(hidden[3], key: "a", fails: "another member holds it")
-        _ = try await net.channel("side", [net[1], net[2]])
-        try await act(
-            maker, "commission", [], #"\#(gtin),"expiry":"2099-01","count":1,"lot":"Z""#, on: "side"
-        )
-        try await net.agree()
-        try await net.settle("side", [net[1], net[2]])
-        // Main cannot tell a fill with the channel's pack from one without a pack.
-        for (code, key) in [(nil, "plain"), (pack, "packed")] {
-            let refused = try await growth {
-                try await counter.dispense(code, key: key, quantity: 31, fails: "30")
-            }
-            let filled = try await growth { try await counter.dispense(code, key: key) }
-            let undone = try await growth(counter.undo)
-            let counts = [refused, filled, undone].map { $0.map(\.count) }
-            #expect(counts == [[2, 2], [1, 1], [1, 1]], "\(key)")
-            #expect(filled.map(\.isAnchored) == [true, true], "\(key)")
-        }
+        // Not even the maker, who is in the channel, sees anything of a fill's pack.
+        let packSteps = try channelSteps()
+        try await counter.dispense(pack, key: "packed", quantity: 31, fails: "30")
+        try await counter.dispense(pack, key: "packed")
+        try await expect(pharmacist, [pack], "already-dispensed")
+        try await expect(maker, [pack], "genuine")
+        try await act(pharmacist, "move?", [pack], #""to":"main""#, fails: "already dispensed")
+        try await counter.undo()
+        #expect(try channelSteps() == packSteps)
         try await fillWithSeveralPacks(at: counter)
         try await counter.dispense(pack, key: "a")
         try await counter.dispense(pack, key: "a")
@@ -45,16 +36,17 @@ extension Trade {
         try await counter.undo()
         try await expect(maker, [pack], "genuine")
 
-        let lapsed = try await counter.interrupt(key: "b")
+        try await counter.interrupt(key: "b")
+        try await counter.bindAsEarlierNodesDid(key: "b")
         try await net.restart(net[2])
         try await net.settle("trade", [net[1], net[2]])
         try await counter.dispense(pack, key: "c", fails: "an unfinished dispense")
         try await net.pass(ms: 301_000)
-        #expect(throws: (any Error).self) { try lapsed.requireTime(nowMs: net.nowMs) }
         try await expect(pharmacist, [pack], "genuine")
 
-        _ = try await counter.interrupt(key: "c")
+        try await counter.interrupt(key: "c")
         try await counter.dispense(pack, key: "c")
+        try await counter.bindAsEarlierNodesDid(key: "c")
         try await expect(rival, [pack], "in-channel")
         let names = [
             try PackCode(pack).token,
@@ -84,23 +76,12 @@ extension Trade {
         try await act(pharmacist, "destroy", [codes[2]])
     }
 
-    /// How many of the supply chain's transactions a step adds to each channel, and whether main
-    /// has anchored them by its end.
-    private func growth(_ step: () async throws -> Void) async throws
-        -> [(count: Int, isAnchored: Bool)]
-    {
-        let ledgers = net[2].node.ledgers
-        let channels = try ["trade", "side"].map(ledgers.require)
-        let starts = channels.map(\.engine.heads.height)
-        try await step()
-        return try zip(channels, starts).map { channel, start in
-            let heights = try (start...channel.engine.heads.height).dropFirst().flatMap { height in
-                try channel.reader.transactions(of: channel.reader.whole(height))
-                    .filter { $0.intent.contract == Packs.name.rawValue }.map { _ in height }
-            }
-            let anchor = try ledgers.main.engine.state.overlay.lastAnchor(of: channel.name)
-            return (heights.count, heights.allSatisfy { $0 <= anchor?.height ?? 0 })
-        }
+    /// How many transactions of the supply chain the pharmacy's copy of the channel has.
+    private func channelSteps() throws -> Int {
+        let channel = try net[2].node.ledgers.require("trade")
+        return try (1...channel.engine.heads.height)
+            .flatMap { try channel.reader.transactions(of: channel.reader.whole($0)) }
+            .count { $0.intent.contract == Packs.name.rawValue }
     }
 
     /// A prescription of 30 at the pharmacy.
@@ -158,11 +139,26 @@ extension Trade {
                 .fill(by: pharmacy.id, key: "\(trade.pharmacist.id)/\(key)")
         }
 
-        /// The channel's half of a dispense, which is all that a node leaves if it is killed then.
-        func interrupt(key: String) async throws -> ChannelPacks.Binding {
-            try await pharmacy.node.services[ChannelPacks.self].bind(
-                PackCode(trade.hidden[2]).token, on: pharmacy.node.ledgers.require("trade"),
-                to: fill(key), after: nil)
+        /// All that a node leaves if it is killed before it submits a fill.
+        func interrupt(key: String) async throws {
+            let service = pharmacy.node.services[Pharmacy.self]
+            let scan = try service.locate(pack: trade.hidden[2])
+            let refusal = try await service.handedPacks.take([scan], for: fill(key))
+            try #require(refusal == nil)
+        }
+
+        /// Dispenses the pack in its channel, as a node of 0.8.0 did before a fill.
+        func bindAsEarlierNodesDid(key: String) async throws {
+            let pack = try PackCode(trade.hidden[2]).token
+            let deadlineMs = trade.net.nowMs + 300_000
+            let binding = try FillCipher(pack, pharmacy.node.records)
+                .encrypt(
+                    fill(key).bytes + withUnsafeBytes(of: deadlineMs.bigEndian) { [UInt8]($0) })
+            try await trade.begin(on: "trade", at: 2) {
+                $0.cross.channel = "trade"
+                $0.cross.bind.pack = pack.bytes.field
+                $0.cross.bind.binding = binding
+            }
         }
 
         /// By now the lot is recalled, and the binding's deadline has passed.

@@ -3,14 +3,14 @@ import PrescriptionsContract
 import SupplyChain
 import SupplyChainContract
 
-/// The packs on main that this member has handed over on prescription.
+/// The packs that this member has handed over on prescription.
 ///
 /// A pack's maker and sellers recognise its token, so a fill neither names nor changes its packs.
 /// Only their holder can dispense or ship them, so it is enough that its own node knows. A pack is
-/// noted before its fill is submitted, and counts only while the ledger has that fill. Main learns
-/// of it weeks later, among many others.
+/// noted before its fill is submitted, and counts only while the ledger has that fill. Its own ledger
+/// learns of it weeks later, among many others.
 struct HandedPacks: Sendable {
-    private struct Note: Codable, Sendable {
+    private struct Note: Codable, Equatable, Sendable {
         let fill: Identifier
         let atMs: UInt64
     }
@@ -46,6 +46,12 @@ struct HandedPacks: Sendable {
 
     private var records: Records { ledger.access.records }
 
+    /// A pack as the ledger that has it shows it to all.
+    private func entry(of pack: Identifier) throws -> WirePackState? {
+        try packs.tradingLedgers().compactMap { try packs.sharedState(of: $0).pack(pack) }
+            .first { $0.away.isEmpty }
+    }
+
     /// When a note's fill took the pack; `nil` if it did not, or gave it back.
     private func takenMs(_ pack: Identifier, _ note: Note) throws -> UInt64? {
         guard let fill = try ledger.fill(note.fill) else {
@@ -61,18 +67,22 @@ struct HandedPacks: Sendable {
         guard let earlier = try handOver(of: check.code.token)?.fill,
             try ledger.fill(earlier) == nil
         else { return false }
-        guard earlier == fill else { throw Pharmacy.unfinished }
+        guard earlier == fill else {
+            throw NodeError(
+                .conflict, "nothing was dispensed; an unfinished dispense holds this pack",
+                hint: "repeat that request with its Idempotency-Key, or wait 5 minutes")
+        }
         check.ignoreDispense(nowMs: ledger.nowMs)
         return true
     }
 
     /// Takes all of the packs for a fill that is about to be submitted, or says why it takes none.
-    func take(_ tokens: [Identifier], for fill: Identifier) async throws -> RefusalReason? {
-        guard !tokens.isEmpty else { return nil }
-        return try await packs.withStock {
+    func take(_ scans: [ScannedPack], for fill: Identifier) async throws -> RefusalReason? {
+        try await packs.withStock(on: scans.map(\.ledger)) {
             let nowMs = ledger.nowMs
-            var trial = ledger.state.overlay
-            for pack in tokens {
+            for scan in scans {
+                let pack = scan.token
+                var trial = packs.sharedState(of: scan.ledger)
                 guard try handOver(of: pack)?.fill ?? fill == fill else { return .packDispensed }
                 do {
                     try Packs.dispense(
@@ -81,7 +91,7 @@ struct HandedPacks: Sendable {
                     return refusal.reason
                 }
             }
-            for pack in tokens { try notes.write(Note(fill: fill, atMs: nowMs), as: pack) }
+            for scan in scans { try notes.write(Note(fill: fill, atMs: nowMs), as: scan.token) }
             return nil
         }
     }
@@ -95,8 +105,9 @@ struct HandedPacks: Sendable {
     /// Notes the packs of a fill that is newer than the backup from which this node was restored.
     func restore(_ tokens: [Identifier], of id: Identifier, _ fill: WireFillState) throws {
         for token in tokens where try fill.undoneMs == 0 && handOver(of: token) == nil {
-            guard try ledger.state.overlay.pack(token)?.canExit(with: ledger.access.member) == true
-            else { continue }
+            guard try entry(of: token)?.canExit(with: ledger.access.member) == true else {
+                continue
+            }
             try notes.write(Note(fill: id, atMs: fill.atMs), as: token)
         }
     }
@@ -108,13 +119,24 @@ struct HandedPacks: Sendable {
         return products.count >= crowd ? products.joined().map(\.pack) : []
     }
 
-    /// Reports the packs that were settled when this period began, and drops obsolete notes.
+    /// Drops obsolete notes, and makes the reports that are due.
     func report() async throws {
+        for token in try notes.names() {
+            guard let note = try notes.read(token), try isObsolete(token, note) else { continue }
+            try notes.update(token) { if $0 == note { $0 = nil } }
+        }
+        for home in try packs.tradingLedgers() {
+            let due = try due(in: packs.sharedState(of: home))
+            try await packs.report(handedOver: Self.reportable(due), to: home)
+        }
+    }
+
+    /// The packs whose fills were settled when this period began. A pack that can no longer be
+    /// dispensed is not reported, since no scan finds it genuine.
+    private func due(in state: StateOverlay) throws -> [Due] {
         let nowMs = ledger.nowMs
-        let state = ledger.state.overlay
         var due = [Due]()
         for (token, note) in try notes.all() {
-            try notes.update(token) { if let note = $0, try isObsolete(token, note) { $0 = nil } }
             guard let takenMs = try takenMs(token, note),
                 takenMs + Self.settledMs < nowMs - nowMs % Self.periodMs,
                 let fill = try ledger.fill(note.fill), let prescription = Digest(fill.prescription),
@@ -125,14 +147,14 @@ struct HandedPacks: Sendable {
             else { continue }
             due.append(Due(pack: token, product: product, prescription: prescription))
         }
-        try await packs.report(handedOver: Self.reportable(due))
+        return due
     }
 
     /// A note outlasts its report for as long as the contract would let the pack be restocked.
     private func isObsolete(_ token: Identifier, _ note: Note) throws -> Bool {
         let blockMs = records.committer.engine.head.tip.timeMs
         guard try takenMs(token, note) != nil else { return note.atMs + Self.settledMs < blockMs }
-        guard let pack = try ledger.state.overlay.pack(token) else { return false }
+        guard let pack = try entry(of: token) else { return false }
         return pack.status != .active && pack.statusMs + Self.settledMs < blockMs
     }
 }

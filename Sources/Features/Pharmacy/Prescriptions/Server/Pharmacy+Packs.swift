@@ -90,15 +90,10 @@ extension Pharmacy {
         _ redeemed: Redeemed, _ pharmacist: Caller, approve: () async throws -> Supply
     ) async throws -> (Supply, RefusalReason?) {
         var scans = scans
-        var earlier = [Identifier: ChannelPacks.Binding]()
-        for (place, scan) in scans.enumerated() where !scan.ledger.isMain {
-            earlier[scan.token] = try channelPacks.resume(
-                &scans[place].check, on: scan.ledger, for: id)
-        }
-        let onMain = scans.filter(\.ledger.isMain).map(\.token)
-        var resumed = Set<Identifier>()
-        for (place, scan) in scans.enumerated() where scan.ledger.isMain {
-            if try handedPacks.resume(&scans[place].check, for: id) { resumed.insert(scan.token) }
+        // An earlier attempt's fill may still be on its way, so its packs stay taken.
+        var fresh = [Identifier]()
+        for (place, scan) in scans.enumerated() {
+            if try !handedPacks.resume(&scans[place].check, for: id) { fresh.append(scan.token) }
         }
         let fill = try command(id, token, quantity, scans, redeemed, pharmacist)
         let supply = try await approve()
@@ -106,44 +101,15 @@ extension Pharmacy {
         if let counted {
             try stock.draw(counted, in: supply.unit(for: redeemed.view)?.unitText, for: id)
         }
-        var bindings = [Identifier: ChannelPacks.Binding]()
-        func release() async {
-            if onMain.count == scans.count { await channelPacks.release(nil) }
-            // An earlier attempt's fill may still be on its way.
-            for (pack, binding) in bindings where earlier[pack] == nil {
-                await channelPacks.release(pack, refused: binding)
-            }
-        }
-        if onMain.count == scans.count { await channelPacks.bindNothing() }
-        do {
-            for scan in scans where !scan.ledger.isMain {
-                bindings[scan.token] = try await channelPacks.bind(
-                    scan.token, on: scan.ledger, to: id, after: earlier[scan.token])
-            }
-        } catch let error as NodeError where error.code == .conflict {
-            await release()
-            throw error
-        }
-        let earliest = bindings.values.min { $0.deadlineMs < $1.deadlineMs }
-        var refusal = try await handedPacks.take(onMain, for: id)
+        var refusal = try await handedPacks.take(scans, for: id)
         if refusal == nil {
-            refusal = try await submit(fill, id, token, redeemed, supply, pharmacist, earliest)
+            refusal = try await submit(fill, id, token, redeemed, supply, pharmacist)
         }
         if refusal != nil {
-            for pack in onMain where !resumed.contains(pack) {
-                try handedPacks.release(pack, from: id)
-            }
-            await release()
+            for pack in fresh { try handedPacks.release(pack, from: id) }
             if let counted { try stock.withdraw(id, from: counted) }
         }
         return (supply, refusal)
-    }
-
-    /// Restocks the packs of an undone fill that main does not name.
-    func releaseChannelPacks(of fill: WireFillState, _ memo: FillMemo) async {
-        let named = [Identifier](packed: fill.pack)
-        if memo.packs.isEmpty { await channelPacks.release(nil) }
-        for pack in memo.packs where !named.contains(pack) { await channelPacks.release(pack) }
     }
 
     /// The token of a pack's lot. Only packs that main knows are dispensed without a lot number.

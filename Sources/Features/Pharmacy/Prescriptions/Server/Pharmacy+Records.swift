@@ -39,12 +39,11 @@ extension Pharmacy {
     /// Commits a fill with its MedicationDispense; gives the reason if the ledger refuses them.
     func submit(
         _ fill: WireFillPrescription, _ id: Identifier, _ token: PrescriptionToken,
-        _ redeemed: Redeemed, _ supply: Supply, _ pharmacist: Caller,
-        _ binding: ChannelPacks.Binding?
+        _ redeemed: Redeemed, _ supply: Supply, _ pharmacist: Caller
     ) async throws -> RefusalReason? {
         guard try JointCommit.isActive(ledger.state.overlay),
             let memo = FillMemo(decrypting: fill.memo, of: id, records)
-        else { return try await submitAlone(fill, id, token, supply, binding) }
+        else { return try await submitAlone(fill, id, token, supply) }
         var made = WireFillState()
         var command = WirePrescriptionCommand()
         made.quantity = fill.quantity
@@ -54,7 +53,6 @@ extension Pharmacy {
         let write = try await records.planUpdate(
             type: DispenseRecord.type, id: DispenseRecord.id(of: id), body: body.bytes,
             WriteRequest(caller: pharmacist, reader: nil))
-        try binding?.requireTime(nowMs: ledger.nowMs)
         return try await records.commit(
             [write], by: pharmacist, with: Wire.encode(command), to: .prescriptions)
     }
@@ -62,14 +60,13 @@ extension Pharmacy {
     /// On a ledger without joint commits the fill goes first, and `complete` writes its record.
     private func submitAlone(
         _ fill: WireFillPrescription, _ id: Identifier, _ token: PrescriptionToken,
-        _ supply: Supply, _ binding: ChannelPacks.Binding?
+        _ supply: Supply
     ) async throws -> RefusalReason? {
         let isKept = !supply.followsFromPack
         if isKept {
             try await pending.put(
                 .init(fill: "\(id)", prescription: "\(token.record)", supply: supply))
         }
-        try binding?.requireTime(nowMs: ledger.nowMs)
         let refusal = try await ledger.submit(.fill(fill))
         if isKept, let refusal, refusal != .fillExists { try await pending.remove("\(id)") }
         return refusal

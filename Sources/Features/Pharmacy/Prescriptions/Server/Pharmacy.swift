@@ -208,7 +208,6 @@ final class Pharmacy: Sendable {
                 if let refusal = try await ledger.submit(.undo(undo)), refusal != .fillUndone {
                     throw Self.error(refusal)
                 }
-                await releaseChannelPacks(of: fill, memo)
                 try refresh(&view)
             }
             try await ledger.settle(id)
@@ -289,10 +288,6 @@ final class Pharmacy: Sendable {
     }
 
     private static let erased = NodeError(.gone, "this prescription was permanently erased")
-
-    static let unfinished = NodeError(
-        .conflict, "nothing was dispensed; an unfinished dispense holds this pack",
-        hint: "repeat that request with its Idempotency-Key, or wait 5 minutes")
 
     static let unknownDispense = NodeError(
         .notFound, "this member has made no such dispense",

@@ -2,8 +2,8 @@ package import CairnKit
 import SupplyChainContract
 import SwiftProtobuf
 
-/// Knows the packs that this member has handed over on prescription. Main shows them in stock until
-/// they are reported, so this node keeps them from being dispensed or shipped again.
+/// Knows the packs that this member has handed over on prescription. Their ledger has them in stock
+/// until they are reported, so this node keeps them from being dispensed or shipped again.
 package protocol HandOverSource: Sendable {
     /// The packs for which `handOver` may have an answer.
     func candidates() throws -> [Identifier]
@@ -12,23 +12,22 @@ package protocol HandOverSource: Sendable {
 }
 
 extension SupplyChain {
-    private static let stockKey = "packs stock"
-
     private var handOvers: (any HandOverSource)? { services.all((any HandOverSource).self).first }
 
-    /// Main's state, in which the packs that this member has handed over are dispensed.
-    var mainOverlay: StateOverlay {
-        let main = records.state
+    /// Its ledger's state, in which the packs that this member has handed over are dispensed.
+    var overlay: StateOverlay {
+        let shared = sharedOverlay
+        let own = ledger.engine.state
         let member = member
         let handOvers = handOvers
         return StateOverlay(
-            contracts: main.registry,
+            contracts: shared.contracts,
             base: { bytes in
                 let key = StateKey(bytes: bytes)
-                let value = try main.overlay.value(key)
+                let value = try shared.value(key)
                 guard let value, let token = key.packToken else { return value }
                 var pack = try Wire.entry(WirePackState.self, from: value)
-                guard Identifier(pack.holder) == member,
+                guard Identifier(pack.holder) == member, pack.away.isEmpty,
                     let handOver = try handOvers?.handOver(of: token)
                 else { return value }
                 pack.status = .dispensed
@@ -36,15 +35,15 @@ extension SupplyChain {
                 pack.fill = handOver.fill.bytes.field
                 pack.parent = [UInt8]().field
                 return Wire.encode(pack)
-            }, members: { try main.members() })
+            }, members: { try own.members() })
     }
 
     /// By lot, the packs that were handed over and that its ledger still counts as stock.
     func unreportedPacks() throws -> [Identifier: [WirePackState]] {
-        guard ledger.isMain, let handOvers else { return [:] }
+        guard let handOvers else { return [:] }
         var byLot = [Identifier: [WirePackState]]()
         for token in try handOvers.candidates() where try handOvers.handOver(of: token) != nil {
-            guard let pack = try ledger.overlay.pack(token), pack.status == .active,
+            guard let pack = try sharedOverlay.pack(token), pack.canExit(with: member),
                 let lot = Identifier(pack.lot)
             else { continue }
             byLot[lot, default: []].append(pack)
@@ -52,9 +51,11 @@ extension SupplyChain {
         return byLot
     }
 
-    /// Runs `body` while nothing else takes packs from this member's stock on main.
-    package func withStock<Value>(_ body: () async throws -> Value) async rethrows -> Value {
-        let turn = await records.turns.take([Self.stockKey])
+    /// Runs `body` while nothing else takes packs from this member's stock on some ledgers.
+    package func withStock<Value>(on ledgers: [ChannelLedger], _ body: () async throws -> Value)
+        async rethrows -> Value
+    {
+        let turn = await records.turns.take(Set(ledgers.map { "packs stock \($0.name)" }))
         defer { turn.end() }
         return try await body()
     }
@@ -86,12 +87,20 @@ extension SupplyChain {
         }
     }
 
-    /// Tells main that packs were dispensed, in an order that says nothing of their fills.
-    package func report(handedOver packs: [Identifier]) async throws {
+    /// The state of a ledger without this member's hand-overs.
+    package func sharedState(of ledger: ChannelLedger) -> StateOverlay { on(ledger).sharedOverlay }
+
+    /// Main, and the channels that are neither frozen nor closed.
+    package func tradingLedgers() throws -> [ChannelLedger] {
+        try everywhere().map(\.ledger).filter { try $0.isMain || !bridge(to: $0).isClosed }
+    }
+
+    /// Tells a ledger that packs were dispensed, in an order that says nothing of their fills.
+    package func report(handedOver packs: [Identifier], to ledger: ChannelLedger) async throws {
         let sorted = packs.sorted()
         for first in stride(from: 0, to: sorted.count, by: Packs.transferUnitsMax) {
             let some = Array(sorted[first...].prefix(Packs.transferUnitsMax))
-            try await submitStep { $0.dispense = some.packed.field }
+            try await on(ledger).submitStep { $0.dispense = some.packed.field }
         }
     }
 

@@ -84,7 +84,7 @@ extension SupplyChain {
             answer.message += "; its last transfer is not confirmed by enough members yet"
         }
         guard Identifier(pack.holder) == member else {
-            if check.verdict == .genuine, pack.shipment.isEmpty, home.isMain {
+            if check.verdict == .genuine, pack.shipment.isEmpty {
                 answer.message += "; only its holder knows whether it was handed out"
             }
             return answer
@@ -111,7 +111,7 @@ extension SupplyChain {
     {
         var held: [(token: Identifier, lot: WireLotState, holding: WireLotHolding)] = []
         let isFrozen = try bridge(to: ledger).isFrozen
-        let unreported = try unreportedPacks()
+        let unreported = isFrozen ? [:] : try unreportedPacks()
         for token in try tokens(after: StateKey.holdingPrefix(of: member)) {
             guard let lot = try overlay.lot(token.bytes),
                 var holding = try overlay.holding(token, of: member)

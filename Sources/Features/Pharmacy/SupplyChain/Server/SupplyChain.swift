@@ -47,14 +47,15 @@ package final class SupplyChain: Sendable {
         other === ledger ? self : SupplyChain(self, on: other)
     }
 
-    var overlay: StateOverlay { ledger.isMain ? mainOverlay : channelOverlay }
+    /// The state as all members of its ledger see it.
+    var sharedOverlay: StateOverlay { ledger.isMain ? records.state.overlay : channelOverlay }
     var repository: EventRepository { services[EventRepository.self] }
 
     /// Submits steps in order. None takes a pack that was handed over on prescription.
     func submit(_ steps: [PlannedStep]) async throws {
-        let taken = ledger.isMain ? steps.flatMap(\.takenUnits) : []
+        let taken = steps.flatMap(\.takenUnits)
         guard !taken.isEmpty else { return try await submitCommands(of: steps) }
-        try await withStock {
+        try await withStock(on: [ledger]) {
             try await leaveOutHandOvers(from: taken)
             try await submitCommands(of: steps)
         }

@@ -3,18 +3,13 @@ package import FoundationEssentials
 import SupplyChainContract
 import SwiftProtobuf
 
-/// This member's packs in one private channel that are dispensed for fills of prescriptions on
-/// main. Each has a binding, which names its fill and means nothing to the contract.
+/// This member's packs in one private channel that a node before 0.9.0 dispensed for fills of
+/// prescriptions on main. Each has a binding, which names its fill.
 package struct BoundPacks: Sendable {
     private let bridge: PackBridge
 
     package init(_ service: SupplyChain, on channel: ChannelLedger) {
         bridge = service.bridge(to: channel)
-    }
-
-    /// Whether the channel has a pack, in stock or not.
-    package func has(_ token: Identifier) throws -> Bool {
-        try bridge.channel.overlay.pack(token)?.away.isEmpty == true
     }
 
     /// A pack's binding in the state that counts, which after an exit is the frozen one.
@@ -31,44 +26,20 @@ package struct BoundPacks: Sendable {
         return pack.fill.isEmpty || Identifier(pack.holder) != bridge.member ? nil : pack.fill
     }
 
-    /// Dispenses a pack, and returns once no exit can undo that.
-    package func bind(_ token: Identifier, to binding: Data, replacing previous: Data?) async throws
-    {
-        try await bridge.requireCurrent()
-        try await submit(token, previous ?? Data(), binding)
-        try await bridge.confirm()
-    }
-
     /// Returns a pack to the stock, which after an exit is on main.
     package func release(_ token: Identifier, from binding: Data) async throws {
         let exit = try bridge.link(on: bridge.main).exit
-        guard exit.frozen else { return try await submit(token, binding, Data()) }
+        guard exit.frozen else { return try await unbind(token, from: binding) }
         if try self.binding(of: token) == binding {
             try await bridge.withdraw([token], at: exit.height)
         }
     }
 
-    /// Changes nothing, but looks to main like `bind`, or without an anchor like `release`. It
-    /// skips a channel that main knows to have no packs, and one that is stuck.
-    ///
-    /// - Parameter bindingBytes: the size of a real binding, since etcd sees a batch's.
-    package func submitDecoy(bindingBytes: Int, isAnchored: Bool) async throws {
-        guard try bridge.link(on: bridge.main).received > 0, try !bridge.isFrozen,
-            try !bridge.isClosed, bridge.channel.problem == nil
-        else { return }
-        var decoy = WireBindPack()
-        decoy.pack = Data(count: Identifier.size)
-        decoy.binding = Data(count: bindingBytes)
-        try await bridge.submit(.bind(decoy), to: bridge.channel)
-        if isAnchored { try await bridge.confirm() }
-    }
-
-    private func submit(_ token: Identifier, _ previous: Data, _ binding: Data) async throws {
+    private func unbind(_ token: Identifier, from binding: Data) async throws {
         try bridge.requireTrading()
         var step = WireBindPack()
         step.pack = token.bytes.field
-        step.previous = previous
-        step.binding = binding
+        step.previous = binding
         try await bridge.submit(.bind(step), to: bridge.channel)
     }
 
