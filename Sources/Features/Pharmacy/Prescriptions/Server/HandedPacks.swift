@@ -7,8 +7,8 @@ import SupplyChainContract
 ///
 /// A pack's maker and sellers recognise its token, so a fill neither names nor changes its packs.
 /// Only their holder can dispense or ship them, so it is enough that its own node knows. A pack is
-/// noted before its fill is submitted, and counts only while the ledger has that fill. Its own ledger
-/// learns of it weeks later, among many others.
+/// noted before its fill is submitted, and counts only while the ledger has that fill. Its own
+/// ledger learns of it weeks later, among many others.
 struct HandedPacks: Sendable {
     private struct Note: Codable, Equatable, Sendable {
         let fill: Identifier

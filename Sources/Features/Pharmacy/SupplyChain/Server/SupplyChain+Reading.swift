@@ -117,7 +117,11 @@ extension SupplyChain {
                 var holding = try overlay.holding(token, of: member)
             else { continue }
             for pack in unreported[token] ?? [] {
-                holding[keyPath: pack.coldChainBroken ? \.coldChainBroken : \.available] -= 1
+                if pack.coldChainBroken {
+                    holding.coldChainBroken -= 1
+                } else {
+                    holding.available -= 1
+                }
                 holding.dispensed += 1
             }
             // The stock returns to main, but a recall still concerns what was dispensed here.
