@@ -99,7 +99,8 @@ import struct LedgerCore.Digest
     ) async throws {
         let node = clinic.node
         let terms = try await TestNetwork.value("the terms have arrived") {
-            try node.vault.keystore.shareTerms(required(node.engine.state.share(consent)).terms)
+            try node.records.vault.keystore.shareTerms(
+                required(node.engine.state.share(consent)).terms)
         }
         let blocks = try (enrolled + 1...node.engine.heads.height).map {
             try required(node.reader.block($0))
