@@ -20,6 +20,8 @@ struct Summary {
         var isGrave = false
         /// Whether it is a problem or an allergy in free text.
         var isUncoded = false
+        /// Whether it is a copy from which its custodian has left text out.
+        var isExcerpt = false
         /// Whether it is an order not to give a medicine.
         var isProhibition = false
     }
@@ -44,7 +46,8 @@ struct Summary {
             return Line(
                 reference: reference, what: translatedTerm(reading.namedTitle), more: more,
                 sources: [custodian],
-                isGrave: isGrave, isUncoded: needsCode && resource.codes("code").isEmpty)
+                isGrave: isGrave, isUncoded: needsCode && resource.codes("code").isEmpty,
+                isExcerpt: sidecar.isExcerpt)
         }
     }
 

@@ -146,6 +146,10 @@ struct SummaryView {
                     html.text(" ")
                     html.element("span", [("class", "badge")], localized("uncoded"))
                 }
+                if line.isExcerpt {
+                    html.text(" ")
+                    html.element("span", [("class", "badge")], localized("incomplete"))
+                }
                 if showsSources, !line.sources.isEmpty {
                     html.text(" ")
                     html.element("span", [("class", "source")], members.list(line.sources))

@@ -42,3 +42,45 @@ extension ElementTree.Piece {
             element: isShown ? element : nil)
     }
 }
+
+extension WireDisclosure {
+    /// Shows some of a content's elements, without a proof of its transaction.
+    package init(
+        _ content: [UInt8], secret: Digest, elements: Commitment.Elements,
+        showing isShown: ([UInt8]) -> Bool
+    ) {
+        var tree = ElementTree(secret: secret)
+        var lines = [[UInt8]]()
+        _ = elements { line in
+            tree.add(line)
+            lines.append(line)
+        }
+        self.init()
+        whole = Commitment(content: content, secret: secret).value.bytes.field
+        size = UInt32(tree.size)
+        pieces = tree.pieces(showing: Set(lines.indices.filter { isShown(lines[$0]) })).map {
+            var wire = WireDisclosedPiece()
+            wire.place = UInt32($0.place)
+            if let element = $0.element {
+                wire.salt = tree.salt(element).bytes.field
+                wire.element = String(decoding: lines[element], as: UTF8.self)
+            } else {
+                wire.leaves = UInt32($0.leaves)
+                wire.hash = $0.hash.bytes.field
+            }
+            return wire
+        }
+    }
+
+    /// The elements that it shows.
+    package var lines: [[UInt8]] { pieces.map { Array($0.element.utf8) }.filter { !$0.isEmpty } }
+
+    /// Whether they are elements of the committed content.
+    package func opens(_ commitment: Commitment) -> Bool {
+        let read = try? pieces.enumerated().map { try ElementTree.Piece($1, element: $0) }
+        guard let read, let whole = Digest(whole),
+            let root = try? ElementTree.root(of: read, size: Int(size))
+        else { return false }
+        return Commitment(whole: whole, root: root) == commitment
+    }
+}

@@ -62,6 +62,29 @@ extension Vault {
     }
 }
 
+extension WireSharedVersion {
+    /// Fills in other content than the stored one. It gets keys of its own, since the stored ones
+    /// would open all of the version, and its secret would confirm a guess.
+    ///
+    /// - Returns: false if the content exceeds one segment.
+    package mutating func seal(
+        _ content: [UInt8], beside metadata: [UInt8], locator: Identifier, under ring: Ring
+    ) throws -> Bool {
+        guard content.count <= Limits.packPlaintextBytes else { return false }
+        let keys = VersionKeys(secret: .random())
+        slot = Data(try Slot(keys, locator: locator, keyring: ring.keyring).encoded)
+        var sealed: [UInt8] = []
+        try Seal.sealSidecar(metadata, locator: locator, dataKey: keys.dataKey, into: &sealed)
+        beside = Data(sealed)
+        var segment = WireSealedSegment()
+        segment.plaintextSize = UInt32(content.count)
+        segment.final = true
+        segment.sealed = Data(try Seal.seal(content, locator: locator, dataKey: keys.dataKey))
+        segments = [segment]
+        return true
+    }
+}
+
 /// A version of another member while it is being opened here. Its keys are never kept: what comes
 /// out goes into this vault under fresh ones.
 package struct ArrivingVersion: Sendable {

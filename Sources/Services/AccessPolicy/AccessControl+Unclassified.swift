@@ -2,7 +2,9 @@ import AccessAudit
 import Contracts
 package import FHIR
 import FHIRSearch
+import Identity
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 package import RecordStore
 import SearchIndex
@@ -26,31 +28,68 @@ package protocol DiagnosisNamer: Sendable {
 
 /// Decides what is known to be ordinary, for shares and for limited guardians alike.
 extension AccessControl {
+    /// Types that are never kept back: nobody can treat a patient safely without them.
+    package static let essentialTypes: Set<String> = ["AllergyIntolerance", "Patient"]
+
     /// The parts of a version for which neither the member's rules nor its formulary and
-    /// terminologies vouch.
-    package func unclassified(in stored: StoredVersion) throws -> [Unclassified] {
+    /// terminologies vouch. People's ids are not among them.
+    package func unclassified(in stored: StoredVersion) throws -> [Unclassified.Finding] {
         guard stored.sidecar.form == .fhirJSON else { return [] }
-        return try Unclassified.parts(of: stored.parsed()).filter {
-            try !isCovered($0, by: stored.sidecar.sensitivity)
+        return try Unclassified.findings(in: stored.parsed()).filter {
+            try !isCovered($0.part, by: stored.sidecar.sensitivity)
         }
     }
 
-    /// Whether a record has such a part, by the index.
-    package func isUnclassified(_ data: AccessedData) throws -> Bool {
+    /// The ledger ids of patients and guardians in a version, by which another member could tell
+    /// what they have signed.
+    package func accounts(in stored: StoredVersion) throws -> [Unclassified.Finding] {
+        guard stored.sidecar.form == .fhirJSON else { return [] }
+        return try Unclassified.findings(in: stored.parsed()).filter {
+            guard case .person(let text) = $0.part else { return false }
+            guard let id = Identifier(hex: text) else { return true }
+            let roles = try PeopleDirectory(state: state).person(id)?.knownRoles ?? []
+            return !roles.isEmpty && roles.isSubset(of: [.patient, .guardian])
+        }
+    }
+
+    /// Whether a record has an unclassified part that is more than incidental, by the index.
+    ///
+    /// - Parameter inTopic: whether only those count that an excerpt cannot leave out.
+    package func isUnclassified(_ data: AccessedData, inTopic: Bool = false) throws -> Bool {
         let entries = try data.entries ?? records.index.ask { try $0.entries(data.record) }
-        return try !UnclassifiedMark.parts(in: entries).allSatisfy {
+        return try !UnclassifiedMark.parts(in: entries, isTopic: inTopic).allSatisfy {
             try isCovered($0, by: data.sensitivity)
         }
     }
 
     /// The same for a guardian who must not see one unless they wrote it, also while the index
     /// lacks its marks.
-    func isUnclassified(_ data: AccessedData, for guardian: Identifier?) throws -> Bool {
-        let isEssential = ["AllergyIntolerance", "Patient"].contains(data.type)
-        guard try hasMarks ? isUnclassified(data) : !isEssential else { return false }
+    func isUnclassified(_ data: AccessedData, for guardian: Identifier?, inTopic: Bool = false)
+        throws -> Bool
+    {
+        guard !Self.essentialTypes.contains(data.type),
+            try !hasMarks || isUnclassified(data, inTopic: inTopic)
+        else { return false }
         guard let guardian else { return true }
         let entries = try data.entries ?? records.index.ask { try $0.entries(data.record) }
         return !RoleMark.isWritten(by: guardian, entries)
+    }
+
+    /// Whether a text is this member's name, or that of the person whom a reference means.
+    private func isName(_ text: String, of reference: String) throws -> Bool {
+        if try text == state.member(member)?.description_p.name { return true }
+        guard case .relative(let type, let id, _) = ReferenceTarget(reference),
+            ["Patient", "Practitioner", "RelatedPerson"].contains(type),
+            let row = try records.index.current(type: type, fhirID: id)
+        else { return false }
+        let entries = try records.index.ask { try $0.entries(row.record) }
+        let names = entries.compactMap { entry -> String? in
+            guard ["family", "given", "name"].contains(entry.parameter),
+                case .string(let name) = entry.value
+            else { return nil }
+            return name
+        }
+        return OrdinaryWords.make(text, with: names)
     }
 
     /// Whether the formulary knows a medicine to be sensitive; `nil` if it does not know it.
@@ -70,12 +109,17 @@ extension AccessControl {
         }
         switch part {
         case .text, .file: return false
+        case .person: return true
+        case .name(let text, let reference):
+            return try rules.isOrdinary(text) || isName(text, of: reference)
         case .term(let text, let system, let code):
             if rules.isOrdinary(text, system: system, code: code) || isNamedByLabel(text) {
                 return true
             }
             let namer = services.all((any DiagnosisNamer).self).first
-            guard let concept = try namer?.concept(named: text, system: system, code: code) else {
+            // A full name in SNOMED CT ends with its kind.
+            let name = text.replacing(/\s\((disorder|finding|procedure)\)$/.ignoresCase(), with: "")
+            guard let concept = try namer?.concept(named: name, system: system, code: code) else {
                 return false
             }
             return isLabelled(SensitivityLabel(of: try concept.parsed(), by: rules).codes)
@@ -90,7 +134,7 @@ extension AccessControl {
                 !found.row.deleted
             else { return false }
             let entries = try records.index.ask { try $0.entries(found.row.record) }
-            return try UnclassifiedMark.parts(in: entries).allSatisfy { part in
+            return try UnclassifiedMark.parts(in: entries, isTopic: false).allSatisfy { part in
                 if case .medication = part { false } else { try isCovered(part, by: label) }
             }
         }
@@ -113,12 +157,28 @@ extension Unclassified {
 extension RecordReader {
     /// A record as it counts for the caller. For a guardian from whom classes are hidden, what
     /// somebody else wrote and nothing has classified may be of those classes.
-    func screened(_ data: AccessedData) throws -> AccessedData {
+    /// A read gets an excerpt, so only the topic counts for it.
+    func screened(_ data: AccessedData, _ operation: AccessOperation) throws -> AccessedData {
         guard let classes = data.subject.flatMap({ request.unseen[$0] }),
-            try access.isUnclassified(data, for: caller.person)
+            try access.isUnclassified(data, for: caller.person, inTopic: operation == .read)
         else { return data }
         var data = data
         data.sensitivity.bits |= classes.bits
         return data
+    }
+
+    /// A version without the unclassified parts that such a guardian must not see. Apply it to
+    /// whatever is opened for them other than through this reader.
+    package func abridged(_ stored: StoredVersion) throws -> StoredVersion {
+        guard let subject = stored.sidecar.patient, request.unseen[subject] != nil,
+            let excerpt = Excerpt(without: try access.unclassified(in: stored)),
+            !RoleMark.isWritten(by: caller.person, try RoleMark.entries(of: stored))
+        else { return stored }
+        guard let content = excerpt.of(try stored.parsed()) else {
+            throw NodeError(.forbidden, "this record cannot be shown in part")
+        }
+        var sidecar = stored.sidecar
+        sidecar.edits = []
+        return StoredVersion(row: stored.row, sidecar: sidecar, content: content)
     }
 }

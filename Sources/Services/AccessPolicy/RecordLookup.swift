@@ -206,6 +206,12 @@ package struct RecordLookup: Sendable {
                 type: row.type, id: row.fhirID, version: String(version), to: .export
             ).row
         }
+        if found.data.subject.flatMap({ reader.request.unseen[$0] }) != nil, !row.deleted {
+            let stored = try await records.open(row, for: .rule)
+            guard try reader.abridged(stored).content == stored.content else {
+                throw try records.state.missing("record", "\(record)")
+            }
+        }
         // The proof is built in memory. Its builder refuses missing or oversized content.
         let size = (try? records.vault.contentSize(row.locator)) ?? 0
         if size <= records.files.provenBytesMax { try await reader.room?.make?(size) }

@@ -122,7 +122,7 @@ extension RecordReader {
     func decide(
         _ data: AccessedData, _ operation: AccessOperation, needsRelationship: Bool? = nil
     ) throws -> AccessDecision {
-        let data = try screened(data)
+        let data = try screened(data, operation)
         var environment = try policy(for: data, operation)
         if let needsRelationship { environment.needsRelationship = needsRelationship }
         // Sensitive copies need a fresher quorum lease, in case their consent has ended.

@@ -66,7 +66,7 @@ extension RecordReader {
 
     /// A version as the caller gets it. A supporting resource keeps only its `PublicElements`.
     func redacted(_ stored: StoredVersion) throws -> StoredVersion {
-        guard isSupporting(stored.row) else { return stored }
+        guard isSupporting(stored.row) else { return try abridged(stored) }
         let whole = JSONValue(copying: try stored.parsed())
         guard let kept = PublicElements.of(whole), kept != whole else { return stored }
         var sidecar = stored.sidecar

@@ -219,12 +219,10 @@ package struct RecordReader: Sendable {
     package func opened(_ row: VersionRow, inForce: Set<Digest> = []) async throws -> StoredVersion
     {
         if room?.isShared == true { _ = try await records.fitting([row], room) }
-        let stored = try await records.open(
-            row, for: .decided, isDecided: true, room: room, inForce: inForce)
+        let stored = try redacted(
+            await records.open(row, for: .decided, isDecided: true, room: room, inForce: inForce))
         if medicines != nil, row.type == "Observation" { return try await namingParent(in: stored) }
-        guard medicines != nil, let name = try await medicine(of: stored) else {
-            return try redacted(stored)
-        }
+        guard medicines != nil, let name = try await medicine(of: stored) else { return stored }
         var sidecar = stored.sidecar
         sidecar.edits = Medicine.naming(
             name, in: try JSONDocument(parsing: stored.content).root, sidecar.edits)

@@ -97,7 +97,7 @@ package struct RecordWording: Sendable {
         return parts.map { part in
             switch part {
             case .text(let text), .file(let text), .term(let text, _, _): " \(words(text)) "
-            case .medicine, .medication: ""
+            case .medicine, .medication, .name, .person: ""
             }
         }.joined()
     }

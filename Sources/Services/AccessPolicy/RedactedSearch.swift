@@ -11,6 +11,8 @@ struct RedactedSearch {
     let parameters: SearchParameters
     /// Whether a practitioner that the caller reads may have a former name or identifier.
     var hidesNames = true
+    /// Whether the caller is a guardian who gets excerpts, without unknown text.
+    var hidesText = false
 
     /// How the names of the index entries that hold redacted elements begin.
     func prefixes(of type: String) -> [String] {
@@ -26,6 +28,11 @@ struct RedactedSearch {
     /// Whether a clause tests such entries. With no type, only what its chains reach counts.
     func reveals(_ clause: IndexClause, of type: String = "") -> Bool {
         switch clause {
+        case .text where hidesText && !type.isEmpty: true
+        case .string
+        where hidesText && !type.isEmpty && type != "Patient"
+            && !RecordReader.supportingTypes.contains(type):
+            true
         case .token(let name, _, _), .otherToken(let name, _), .string(let name, _),
             .date(let name, _), .reference(let name, _), .missing(let name, _),
             .text(let name, _), .group(let name, _):
@@ -55,11 +62,12 @@ extension RecordReader {
         guard !caller.isStaff, !request.own.isEmpty else { return false }
         let search = RedactedSearch(
             parameters: records.index.parameters,
-            hidesNames: linkCache.state.withLock { $0.hidesNames })
+            hidesNames: linkCache.state.withLock { $0.hidesNames },
+            hidesText: !request.unseen.isEmpty)
         var reveals = query.clauses.contains { search.reveals($0, of: query.type) }
         if case .keys = query.sort, !search.prefixes(of: query.type).isEmpty { reveals = true }
         guard reveals else { return false }
-        guard !isAlone || query.type == "Device",
+        guard !isAlone || query.type == "Device", !search.hidesText || query.type == "Device",
             !query.clauses.contains(where: { search.reveals($0) })
         else {
             throw NodeError(

@@ -105,7 +105,13 @@ package struct ProofMaker: Sendable {
                 hint: "ask for the proof without its content")
         }
         let opened = try await records.vault.open(row.locator)
-        try records.requireShared(Sidecar(bytes: opened.sidecar), isDecided: false)
+        let sidecar = try Sidecar(bytes: opened.sidecar)
+        try records.requireShared(sidecar, isDecided: false)
+        guard !sidecar.isExcerpt else {
+            throw NodeError(
+                .unprocessable, "this copy is incomplete, so a proof cannot include its content",
+                hint: "ask for the proof without its content, or ask the custodian")
+        }
         return (opened.content, opened.secret)
     }
 

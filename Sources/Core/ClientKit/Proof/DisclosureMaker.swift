@@ -52,22 +52,11 @@ package enum DisclosureMaker {
             throw Problem.selection(error)
         }
         proof.clearOpening()
-        var disclosure = WireDisclosure()
+        let chosen = Set(shown.map { lines[$0] })
+        var disclosure = WireDisclosure(
+            content, secret: secret, elements: { ElementLines.visit(content, $0) },
+            showing: chosen.contains)
         disclosure.proof = ProofFile.bytes(proof).field
-        disclosure.whole = whole.bytes.field
-        disclosure.size = UInt32(tree.size)
-        disclosure.pieces = tree.pieces(showing: Set(shown)).map { piece in
-            var wire = WireDisclosedPiece()
-            wire.place = UInt32(piece.place)
-            if let element = piece.element {
-                wire.salt = tree.salt(element).bytes.field
-                wire.element = String(decoding: lines[element], as: UTF8.self)
-            } else {
-                wire.leaves = UInt32(piece.leaves)
-                wire.hash = piece.hash.bytes.field
-            }
-            return wire
-        }
         return Made(
             file: DisclosureFile.bytes(disclosure), shown: shown.count,
             hidden: lines.count - shown.count)

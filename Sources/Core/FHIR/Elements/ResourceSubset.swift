@@ -8,6 +8,8 @@ package enum ResourceSubset: Sendable, Equatable {
     case text
     /// `_summary=data`: everything but the narrative.
     case data
+    /// Everything, for a resource that is incomplete already.
+    case whole
     /// `_elements`: the named, mandatory and modifier top-level elements.
     ///
     /// Holds name symbols by resource type; the key "" applies to any type.
@@ -127,6 +129,7 @@ private struct SubsetWriter {
                 case .summary: element.isMandatory || element.isSummary
                 case .text: element.isMandatory || key == "text"
                 case .data: key != "text"
+                case .whole: true
                 case .elements:
                     element.isMandatory || element.isModifier
                         || named.contains(element.definition.name)

@@ -1,37 +1,40 @@
 package import FHIR
 package import SearchIndex
 
-/// Internal index entries with the `Unclassified` parts of a version. Terms are kept as they are,
-/// because the formulary and the member's rules, which may vouch for them, change.
+/// Internal index entries with the `Unclassified` parts of a version, except incidental ones. Terms
+/// are kept as they are, because the formulary and the member's rules, which may vouch for them,
+/// change.
 package enum UnclassifiedMark {
-    private static let parameter = "cairn-unclassified"
+    private static let topic = "cairn-unclassified"
+    private static let detail = "cairn-unclassified-detail"
 
     /// The entries of a patient's record or a Medication.
     package static func entries(of resource: JSONView) -> [SearchEntry] {
         var entries: [SearchEntry] = []
-        for part in Unclassified.parts(of: resource) {
-            switch part {
-            case .text, .file: return [entry(["text"])]
-            case .term(let text, let system, let code):
-                entries.append(entry(["term", system, code, text]))
-            case .medicine(let name, let isCoded):
-                entries.append(entry([isCoded ? "coded" : "medicine", name]))
-            case .medication(let id): entries.append(entry(["medication", id]))
-            }
+        for finding in Unclassified.findings(in: resource) where finding.weight > .incidental {
+            let fields: [String] =
+                switch finding.part {
+                case .text, .file, .name, .person: ["text"]
+                case .term(let text, let system, let code): ["term", system, code, text]
+                case .medicine(let name, let isCoded): [isCoded ? "coded" : "medicine", name]
+                case .medication(let id): ["medication", id]
+                }
+            let entry = SearchEntry(
+                finding.weight == .topic ? topic : detail,
+                .token(system: nil, code: fields.joined(separator: "\t")))
+            if entry != entries.last { entries.append(entry) }
         }
         return entries
     }
 
-    private static func entry(_ fields: [String]) -> SearchEntry {
-        SearchEntry(parameter, .token(system: nil, code: fields.joined(separator: "\t")))
-    }
-
     /// The parts that a version's entries stand for. Prose and files come without their words.
-    package static func parts(in entries: [SearchEntry]) -> [Unclassified] {
+    ///
+    /// - Parameter isTopic: whether only those count that an excerpt cannot leave out.
+    package static func parts(in entries: [SearchEntry], isTopic: Bool) -> [Unclassified] {
         entries.compactMap { entry in
-            guard entry.parameter == parameter, case .token(_, let code) = entry.value else {
-                return nil
-            }
+            guard entry.parameter == topic || !isTopic && entry.parameter == detail,
+                case .token(_, let code) = entry.value
+            else { return nil }
             let fields = code.split(separator: "\t", omittingEmptySubsequences: false)
                 .map(String.init)
             return switch (fields[0], fields.count) {

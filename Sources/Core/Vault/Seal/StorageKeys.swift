@@ -86,7 +86,7 @@ package struct VersionKeys: Sendable {
     package let secret: Digest
 
     /// Draws a fresh data key.
-    init(secret: Digest) {
+    package init(secret: Digest) {
         dataKey = SymmetricKey(data: Entropy.bytes(Digest.size))
         self.secret = secret
     }

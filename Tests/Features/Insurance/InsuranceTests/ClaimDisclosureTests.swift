@@ -141,9 +141,10 @@ import VaultSharing
         try await stage.condition("noted")
         let first = try await stage.submit("N", citing: "noted", on: day)
         #expect(try stage.insurerHas("Condition", "noted"))
+        let prose = String(repeating: "seropositiva ", count: 10)
         try await stage.hospital.put(
             "Condition", "noted",
-            #","subject":{"reference":"Patient/41"},"note":[{"text":"seropositiva"}]"#)
+            #","subject":{"reference":"Patient/41"},"code":{"text":"\#(prose)x"}"#)
         try await stage.insurerLoses("Condition", "noted")
         let second = try await stage.submit("O", citing: "noted", on: day)
         #expect(second.disposition.contains("Condition/noted (notes, files or unknown terms"))
@@ -156,7 +157,8 @@ import VaultSharing
         let visit = try await stage.submit(
             Stage.claim(Stage.line("P", "1", on: day), visit: "worded"))
         #expect(visit.codes.first == "approved")
-        #expect(try !stage.insurerHas("Encounter", "worded"))
+        #expect(try stage.insurerHas("Encounter", "worded"))
+        #expect(try await !stage.officer.get(visit.path).shows("Entzug"))
 
         var consent = ConsentDraft()
         consent.provision.role = "insurer-officer"

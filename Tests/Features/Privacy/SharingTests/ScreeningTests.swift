@@ -28,15 +28,9 @@ struct ScreeningTests {
     ]
     private static let brands = ["Microgynon 30", "Zoloft 50 mg tablets", "Subutex", "Dovato"]
 
-    /// Records with a place for text, at `@`.
+    /// Records whose topic is unknown text, at `@`.
     private static let places: [(type: String, elements: String)] = [
         ("Condition", #""code":{"text":"@"}"#),
-        ("Condition", #""code":\#(hypertension.dropLast()),"text":"@"}"#),
-        ("Condition", #""code":\#(hypertension),"evidence":[{"detail":[{"display":"@"}]}]"#),
-        ("Condition", #""code":\#(hypertension),"meta":{"tag":[{"code":"7","display":"@"}]}"#),
-        ("Condition", #""code":\#(hypertension),"note":[{"text":"@"}]"#),
-        ("Condition", #""code":\#(hypertension),"onsetString":"@""#),
-        ("Condition", #""code":\#(hypertension),"evidence":[{"code":[{"text":"@"}]}]"#),
         ("Condition", #""code":{"coding":[{"system":"urn:example","code":"7","display":"@"}]}"#),
         (
             "Condition",
@@ -45,34 +39,16 @@ struct ScreeningTests {
         ),
         (
             "Condition",
-            #""code":\#(hypertension),"extension":[{"url":"urn:example","valueString":"@"}]"#
+            #""code":\#(hypertension),"modifierExtension":[{"url":"urn:x","valueString":"@"}]"#
         ),
-        (
-            "Condition",
-            #""code":\#(hypertension),"text":{"status":"additional","#
-                + #""div":"<div xmlns=\"http://www.w3.org/1999/xhtml\">@</div>"}"#
-        ),
-        ("Observation", #""status":"final","code":\#(glucose),"valueString":"@""#),
-        ("Procedure", #""status":"completed","code":\#(hypertension.dropLast()),"text":"@"}"#),
-        (
-            "Observation",
-            #""status":"final","code":\#(glucose),"component":[{"code":{"text":"@"}}]"#
-        ),
-        ("DiagnosticReport", #""status":"final","code":\#(glucose),"conclusion":"@""#),
         (
             "DocumentReference",
             #""status":"current","content":[{"attachment":{"title":"@","#
                 + #""contentType":"text/plain","data":"aGk="}}]"#
         ),
         ("Communication", #""status":"completed","payload":[{"contentString":"@"}]"#),
-        ("Encounter", #""status":"finished","class":{"code":"AMB"},"reasonCode":[{"text":"@"}]"#),
         ("MedicationRequest", order + #","medicationCodeableConcept":{"text":"@"}"#),
         ("MedicationRequest", order + #","medicationCodeableConcept":{"text":"Amoxil @"}"#),
-        (
-            "MedicationRequest",
-            order + #","medicationCodeableConcept":{"text":"Amoxil"},"#
-                + #""reasonReference":[{"display":"@"}]"#
-        ),
         (
             "MedicationRequest",
             order + ##","medicationReference":{"reference":"#m"},"contained":"##
@@ -80,7 +56,7 @@ struct ScreeningTests {
         ),
     ]
 
-    private struct Stage {
+    struct Stage {
         let hospital, clinic: TestMember
         let patient, mother, sharer, doctor: TestPerson
 
@@ -101,7 +77,8 @@ struct ScreeningTests {
         }
 
         func write(_ type: String, _ id: String, _ elements: String) async throws -> Written {
-            let link = type == "AllergyIntolerance" ? "patient" : "subject"
+            let link =
+                ["AllergyIntolerance", "Immunization"].contains(type) ? "patient" : "subject"
             let record = try await hospital.put(
                 type, id, #","\#(link)":{"reference":"Patient/ada"},"# + elements)
             return Written(name: "\(type)/\(id)", copy: "/fhir/\(type)/\(record)")
@@ -144,7 +121,7 @@ struct ScreeningTests {
         }
     }
 
-    private struct Written {
+    struct Written {
         let name, copy: String
         var record: String { String(copy.split(separator: "/")[2]) }
         var own: String { "/fhir/" + name }
@@ -158,7 +135,7 @@ struct ScreeningTests {
 
     @Test func unknownTextStaysWhereverItIsWritten() async throws {
         try await withStage { stage in
-            try await stage.share()
+            try await stage.plantMarkers()
             var hidden: [(Written, String)] = []
             for await one in Soak.cases(usual: Self.places.count, long: 400) {
                 var random = one.random
@@ -194,7 +171,7 @@ struct ScreeningTests {
                 try await stage.write(
                     "AllergyIntolerance", "abacavir",
                     #""code":{"coding":[{"system":"http://www.whocc.no/atc","code":"J05AF06"}]},"#
-                        + #""note":[{"text":"Rash"}]"#),
+                        + #""note":[{"text":"Since the detox"}]"#),
             ]
             try await stage.drain()
             for (written, why) in hidden {
@@ -206,7 +183,9 @@ struct ScreeningTests {
                 #expect(try await stage.doctor.get(written.copy).status == 200, "\(written.name)")
                 #expect(try await stage.mother.get(written.own).status == 200, "\(written.name)")
             }
-            #expect(try await stage.mother.find("Condition?patient=ada").count == 1)
+            let listed = try await stage.mother.find("Condition?patient=ada").map { $0.at("id") }
+            #expect(
+                !hidden.contains { listed.contains(String($0.0.name.split(separator: "/")[1])) })
             let inbox = try await stage.mother.get("/api/v1/inbox").text
             #expect(inbox.contains(ordinary[0].record), "\(inbox)")
             #expect(hidden.filter { inbox.contains($0.0.record) }.map(\.1) == [])
@@ -220,6 +199,7 @@ struct ScreeningTests {
 
             try await stage.patient.consent(about: "ada", toAll: stage.clinic)
             for (written, _) in hidden { try await stage.doctor.wait(written.copy, for: "subject") }
+            try await stage.doctor.wait(ordinary[3].copy, for: "Since the detox")
             let whole = try await stage.check("fluconazole").text
             #expect(
                 !whole.contains("only part") && !whole.contains("Sensitive records"), "\(whole)")
@@ -239,11 +219,15 @@ struct ScreeningTests {
             _ = try await stage.write(
                 "Condition", "liver",
                 #""encounter":\#(visit),"code":{"coding":[{"code":"B18.1","#
-                    + #""system":"http://hl7.org/fhir/sid/icd-10","display":"Hepatitis B"}]}"#)
+                    + #""system":"http://hl7.org/fhir/sid/icd-10","#
+                    + #""display":"Chronic hepatitis B"}]}"#)
             let texts = [
-                ("DocumentReference", "named", Self.note("Known HEPATITIS-B, stable.")),
-                ("Flag", "flag", #""status":"active","code":{"text":"Gloves: hepatitis B"}"#),
-                ("DocumentReference", "other", Self.note("Hepatitis Bx was not done.")),
+                ("DocumentReference", "named", Self.note("Known chronic HEPATITIS-B.")),
+                (
+                    "Flag", "flag",
+                    #""status":"active","code":{"text":"Gloves: chronic hepatitis B"}"#
+                ),
+                ("DocumentReference", "other", Self.note("Chronic hepatitis Bx not done.")),
             ]
             for (type, id, elements) in texts { _ = try await stage.write(type, id, elements) }
             _ = try await stage.write(
@@ -278,7 +262,8 @@ struct ScreeningTests {
             }
 
             // Its label would tell the author what a hidden record names.
-            _ = try await stage.write("DocumentReference", "guess", Self.note("Hepatitis B"))
+            _ = try await stage.write(
+                "DocumentReference", "guess", Self.note("Chronic hepatitis B"))
             let access = stage.hospital.node.access
             #expect(try await access.relabel(after: nil, by: officer.caller).changed.isEmpty)
             try await officer.label("Condition", "liver", as: "none")
@@ -286,7 +271,7 @@ struct ScreeningTests {
         }
     }
 
-    @Test func aNoteWithdrawsTheCopyAndATickSendsIt() async throws {
+    @Test func aNoteStaysBehindUntilATickSendsIt() async throws {
         try await withStage { stage in
             let coded = #""code":\#(Self.hypertension)"#
             let problem = try await stage.write("Condition", "bp", coded)
@@ -298,16 +283,19 @@ struct ScreeningTests {
             let telling = try await stage.write(
                 "Condition", "told", coded + #","note":[{"text":"She is HIV positive"}]"#)
             try await stage.drain()
-            #expect(try await stage.doctor.get(problem.copy).status != 200)
+            let excerpt = try await stage.doctor.get(problem.copy)
+            #expect(excerpt.shows("I10", "SUBSETTED") && !excerpt.shows("Lives alone"))
+            #expect(try await !stage.check("fluconazole").shows("only part"))
 
             // The note is gone from the newest version, but not from the history.
             let edited = try await stage.write(
-                "Condition", "old", coded + #","note":[{"text":"x"}]"#)
+                "Condition", "old", coded + #","note":[{"text":"Divorced"}]"#)
             _ = try await stage.write("Condition", "old", coded)
             try await stage.drain()
             for (person, path) in [(stage.mother, edited.own), (stage.doctor, edited.copy)] {
                 #expect(try await person.get(path).status == 200)
-                #expect(try await person.get(path + "/_history/1").status == 404)
+                let first = try await person.get(path + "/_history/1")
+                #expect(first.shows("I10") && !first.shows("Divorced"))
             }
 
             // "On Truvada"
@@ -323,14 +311,15 @@ struct ScreeningTests {
             #expect(try await stage.share("&include=all")["heldBack"]?.numberText == "2")
             try await stage.doctor.wait(problem.copy, for: "Lives alone")
             try await stage.drain()
-            #expect(try await stage.doctor.get(telling.copy).status == 404)
+            #expect(try await !stage.doctor.get(telling.copy).shows("HIV"))
             try await stage.share("&include=" + telling.name)
             try await stage.doctor.wait(telling.copy, for: "HIV positive")
 
             // A tick is for the words that were read.
             _ = try await stage.write("Condition", "bp", coded + #","note":[{"text":"Moved"}]"#)
             try await stage.drain()
-            try await stage.doctor.wait(problem.copy, for: "OperationOutcome")
+            try await stage.doctor.wait(problem.copy, for: "SUBSETTED")
+            #expect(try await !stage.doctor.get(problem.copy).shows("Moved"))
 
             // A consent to a class brings the medicines that have its label.
             let medicine = try await stage.write(

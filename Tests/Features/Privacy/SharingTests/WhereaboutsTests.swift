@@ -42,8 +42,12 @@ struct WhereaboutsTests {
         try await riverside.put(
             "Condition", "worded",
             #","subject":{"reference":"Patient/Worded"},"code":{"text":"Entzug seit Mai"}"#)
+        try await Self.register("Seen", at: riverside)
+        try await riverside.put(
+            "Encounter", "first",
+            #","subject":{"reference":"Patient/Seen"},"status":"finished","class":{"code":"AMB"}"#)
         try await Self.register("New", at: network[2])
-        let unnamed = ["Mixed", "Only", "Worded", "New", "Stranger"]
+        let unnamed = ["Mixed", "Only", "Worded", "Seen", "New", "Stranger"]
         for name in ["Plain"] + unnamed { try await Self.register(name, at: hospital) }
         try await network.agree()
 

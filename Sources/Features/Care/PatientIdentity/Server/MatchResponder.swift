@@ -9,6 +9,7 @@ struct Disclosure: Sendable {
     /// The clinical records without a label.
     private let unlabelled: [FoundRecord]
     private let isSensitiveOnly: Bool
+    private let hasVisits: Bool
     /// Whether this member's name has a sensitive keyword, and so tells of all its patients.
     let isMemberSensitive: Bool
 
@@ -24,6 +25,7 @@ struct Disclosure: Sendable {
             !$0.row.deleted && $0.data.sensitivity.isEmpty
                 && SensitivityLabel.isClinical($0.row.type)
         }
+        hasVisits = records.contains { ["Appointment", "Encounter"].contains($0.row.type) }
         isSensitiveOnly =
             sensitive.contains { $0.row.type == "Patient" }
             || !sensitive.isEmpty && unlabelled.isEmpty
@@ -33,12 +35,13 @@ struct Disclosure: Sendable {
 
     /// Whether being a patient here may itself tell of a sensitive condition, so that no chart may
     /// name this member. An addiction clinic also measures blood pressure, so ordinary care beside
-    /// a labelled record clears only a hospital, which treats everything.
+    /// a labelled record clears only a hospital, which treats everything. Elsewhere a visit
+    /// without any ordinary record may be the first one to a specialist.
     func isConfidential() throws -> Bool {
         let isHospital = try access.state.overlay.kind(of: access.member) == .hospital
         if isMemberSensitive || !sensitive.isEmpty && !isHospital { return true }
-        return try !unlabelled.isEmpty
-            && unlabelled.allSatisfy { try access.isUnclassified($0.data) }
+        guard !unlabelled.isEmpty else { return hasVisits && !isHospital }
+        return try unlabelled.allSatisfy { try access.isUnclassified($0.data, inTopic: true) }
     }
 
     /// Any objection that speaks to the member's staff, or to the person who asks, forbids it,
@@ -130,7 +133,13 @@ struct MatchResponder: MemberCallHandler {
         return try PrivateMatch.Secret(rawRepresentation: Data(code))
     }
 
+    /// - Parameter person: empty for a patient, who asks in her member's name.
     private func asker(_ person: String, _ member: Identifier) throws -> Caller {
+        guard !person.isEmpty else {
+            return Caller(
+                person: member, member: member, roles: [.patient], tier: .bearer, key: nil,
+                evidence: .zero)
+        }
         guard let id = Identifier(hex: person),
             let person = try PeopleDirectory(state: access.state).person(id),
             person.member == member,

@@ -239,12 +239,15 @@ final class PatientLocator: Sendable {
         var request = request
         request.workstation = "patient matching, sent to \(try access.memberName(member))"
         try await access.log.keep(request, [note])
+        // With a patient's own id, the other member could tell what she has signed on the ledger.
+        let isStaff = request.caller.roles.contains(where: Permissions.treating.contains)
+        let person = isStaff ? "\(key.person)" : ""
         return try? await withTimeout(limit) { [calls] () -> MatchAnswer in
             let offer: OfferQuestion.Answer = try await calls.ask(
                 member, OfferQuestion.name,
-                OfferQuestion(person: "\(key.person)", bucket: demographics.matchBucket))
+                OfferQuestion(person: person, bucket: demographics.matchBucket))
             let question = MatchQuestion(
-                person: "\(key.person)", isRequest: key.isRequest, session: offer.session,
+                person: person, isRequest: key.isRequest, session: offer.session,
                 envelope: try PrivateMatch.seal(demographics, to: offer.points))
             return try await calls.ask(member, MatchQuestion.name, question)
         }

@@ -25,29 +25,11 @@ enum OrderDisclosure {
     }
 
     static func make(_ content: [UInt8], secret: Digest) -> WireDisclosure {
-        var tree = ElementTree(secret: secret)
-        var lines = [[UInt8]]()
-        _ = ElementLines.visit(content) { line in
-            tree.add(line)
-            lines.append(line)
+        WireDisclosure(content, secret: secret) {
+            ElementLines.visit(content, $0)
+        } showing: {
+            ResourceElement(line: $0).map(isShown) ?? false
         }
-        let chosen = lines.indices.filter { ResourceElement(line: lines[$0]).map(isShown) ?? false }
-        var disclosure = WireDisclosure()
-        disclosure.whole = Commitment(content: content, secret: secret).value.bytes.field
-        disclosure.size = UInt32(tree.size)
-        disclosure.pieces = tree.pieces(showing: Set(chosen)).map { piece in
-            var wire = WireDisclosedPiece()
-            wire.place = UInt32(piece.place)
-            if let element = piece.element {
-                wire.salt = tree.salt(element).bytes.field
-                wire.element = String(decoding: lines[element], as: UTF8.self)
-            } else {
-                wire.leaves = UInt32(piece.leaves)
-                wire.hash = piece.hash.bytes.field
-            }
-            return wire
-        }
-        return disclosure
     }
 
     /// The disclosed elements as a resource.
@@ -56,20 +38,11 @@ enum OrderDisclosure {
     static func open(_ disclosure: WireDisclosure, signed commitment: Commitment?) throws
         -> MedicationOrder
     {
-        let lines = disclosure.pieces.filter { !$0.element.isEmpty }
-        let elements = lines.compactMap { ResourceElement(line: Array($0.element.utf8)) }
-        guard elements.count == lines.count, let resource = PartialResource(elements) else {
-            throw altered
-        }
-        if let commitment {
-            let pieces = try? disclosure.pieces.enumerated().map {
-                try ElementTree.Piece($1, element: $0)
-            }
-            guard let pieces, let whole = Digest(disclosure.whole),
-                let root = try? ElementTree.root(of: pieces, size: Int(disclosure.size)),
-                Commitment(whole: whole, root: root) == commitment
-            else { throw altered }
-        }
+        let lines = disclosure.lines
+        let elements = lines.compactMap { ResourceElement(line: $0) }
+        guard elements.count == lines.count, let resource = PartialResource(elements),
+            commitment.map(disclosure.opens) ?? true
+        else { throw altered }
         let order = try MedicationOrder(resource.json)
         guard order.json["resourceType"]?.string == "MedicationRequest" else { throw altered }
         return order

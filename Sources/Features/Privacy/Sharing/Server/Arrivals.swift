@@ -32,6 +32,8 @@ struct Arrivals {
     private(set) var isWhole = true
     /// The place of a version of which more could come, and need not.
     private(set) var passed: (height: UInt64, locator: Data)?
+    /// The records whose excerpts give way to a fuller copy, by the share that brought them.
+    private(set) var outgrown: [Digest: Set<Identifier>] = [:]
     private let share: Digest
     private let custodian: Identifier
     private let ring: Ring
@@ -62,7 +64,7 @@ struct Arrivals {
         let locator: Identifier
         let transaction: Digest
         let height: UInt64
-        let commitment: Commitment
+        var commitment: Commitment
     }
 
     /// Opens and checks all of them; refuses a batch of which any does not hold.
@@ -98,7 +100,9 @@ struct Arrivals {
         let keys = try ArrivingVersion(
             slot: [UInt8](wire.slot), locator: place.locator, ring: ring)
         // It came under another share. Files that it names may have gone with one that is over.
-        guard try receiver.index.version(record: place.record, place.version) == nil else {
+        if let held = try receiver.index.version(record: place.record, place.version),
+            try await !outgrows(held, wire, keys, place)
+        {
             if segment.number == 0 {
                 let beside = try beside(wire, keys, place)
                 want(try sidecar(place).files(beside.references), namedBy: place.record)
@@ -114,6 +118,25 @@ struct Arrivals {
         } else {
             try await take(content, segment, wire, keys, place)
         }
+    }
+
+    /// Whether a version has more than the excerpt of it that is here. Only the newest is replaced,
+    /// so that two shares cannot displace each other's history for ever.
+    private mutating func outgrows(
+        _ held: VersionRow, _ wire: WireSharedVersion, _ keys: ArrivingVersion, _ place: Place
+    ) async throws -> Bool {
+        guard held.type != "Binary", try receiver.index.current(record: held.record) == held,
+            case let old = try Sidecar(bytes: await receiver.vault.openSidecar(held.locator)),
+            old.isExcerpt, let origin = old.origin
+        else { return false }
+        if wire.segments.first?.number == 0 {
+            let new = try beside(wire, keys, place)
+            if new.isExcerpt, new.contentBytes <= old.contentBytes { return false }
+        }
+        if wire.segments.first?.final == true {
+            outgrown[origin.share, default: []].insert(held.record)
+        }
+        return true
     }
 
     private mutating func pass(_ wire: WireSharedVersion, _ place: Place) {
@@ -170,6 +193,7 @@ struct Arrivals {
         _ place: Place, _ keys: ArrivingVersion, _ beside: WireSharedSidecar, _ content: [UInt8],
         held: HeldCopy? = nil
     ) throws {
+        guard !beside.isExcerpt else { return try add(excerpt: content, place, keys, beside) }
         let isOpened = place.commitment.opens(content, secret: keys.secret) {
             ElementLines.visit(content, $0)
         }
@@ -177,6 +201,23 @@ struct Arrivals {
             throw refusal(place, "its content does not match its commitment")
         }
         try append(place, keys, beside, content, held: held, isSealed: false)
+    }
+
+    /// Takes some elements of a version. If the ledger commits only to its bytes, they rest on the
+    /// word of the custodian, whose node has signed their key.
+    private mutating func add(
+        excerpt bytes: [UInt8], _ place: Place, _ keys: ArrivingVersion,
+        _ beside: WireSharedSidecar
+    ) throws {
+        let disclosure = try Wire.decode(
+            WireDisclosure.self, from: bytes, what: "excerpt", limitBytes: Self.contentBytesMax)
+        guard place.commitment.scheme == .bytes || disclosure.opens(place.commitment),
+            let content = Excerpt.resource(of: disclosure.lines),
+            beside.contentBytes == UInt64(content.count)
+        else { throw refusal(place, "its elements do not match its commitment") }
+        var own = place
+        own.commitment = Commitment(content: content, secret: keys.secret)
+        try append(own, keys, beside, content, held: nil, isSealed: false)
     }
 
     private mutating func append(
@@ -290,7 +331,22 @@ struct Arrivals {
     }
 }
 
+extension WireSharedSidecar {
+    fileprivate var isExcerpt: Bool {
+        form == Sidecar.Form.fhirJSON.rawValue && mediaType == Sidecar.excerptType
+    }
+}
+
 extension ShareReceiver {
+    /// Destroys the excerpts that fuller copies replace. Their records' history comes again.
+    func discard(outgrownBy arrivals: Arrivals, from custodian: Identifier) async throws {
+        for (share, records) in arrivals.outgrown {
+            try await eraser.withdraw(records, of: share, from: custodian.bytes.field)
+            try vault.keystore.beginAgain(share)
+            arriving.expectAgain(share)
+        }
+    }
+
     /// Gives up a version of which more was to come.
     func abandon(_ share: Digest) async { await arriving.abandon { $0.share == share } }
 

@@ -10,7 +10,7 @@ extension Disclosures {
     {
         guard disclosure.ground != .required else { return nil }
         if let obstacle = try obstacle(to: found.data, in: disclosure) { return obstacle }
-        return try screens(found, in: disclosure) && access.isUnclassified(found.data)
+        return try screens(found, in: disclosure) && access.isWithheld(found.data)
             && !permitsUnclassified(found.data, in: disclosure) ? .unclassified : nil
     }
 

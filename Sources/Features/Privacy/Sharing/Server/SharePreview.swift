@@ -1,7 +1,8 @@
 package import CairnKit
 
-/// The records that a share of a whole patient leaves out until somebody includes them: notes,
-/// files and unknown terms. It has only those that the reader may read, and none with a label.
+/// The records that a share of a whole patient leaves out, wholly or in part, until somebody
+/// includes them: notes, files and unknown terms. It has only those that the reader may read, and
+/// none with a label.
 package struct SharePreview: Sendable {
     /// One record, with the words by which somebody can judge it.
     package struct Item: Sendable {
@@ -43,14 +44,16 @@ package struct SharePreview: Sendable {
             let stored = try await reader.opened(found.row)
             let resource = try stored.parsed()
             let parts =
-                try reader.access.unclassified(in: stored) + Unclassified.bodies(of: resource)
+                try reader.access.unclassified(in: stored).map(\.part)
+                + Unclassified.bodies(of: resource)
             let title =
                 ["code", "medicationCodeableConcept", "vaccineCode", "type"]
                 .compactMap { resource[$0]?.concept }.first ?? found.row.type
             items.append(
                 Item(
                     row: found.row,
-                    summary: "\(title): " + parts.map(Self.describe).joined(separator: "; "),
+                    summary: "\(title): "
+                        + Set(parts.map(Self.describe)).sorted().joined(separator: "; "),
                     looksSensitive: parts.contains(where: looksSensitive)))
         }
         return items
@@ -80,10 +83,11 @@ package struct SharePreview: Sendable {
 
     private func looksSensitive(_ part: Unclassified) -> Bool {
         switch part {
-        case .text(let text), .file(let text), .term(let text, _, _):
+        case .text(let text), .file(let text), .term(let text, _, _), .name(let text, _):
             !reader.records.sensitivity.classes(ofText: text).isEmpty
         // It is unknown or sensitive, or it would not be here.
         case .medicine, .medication: true
+        case .person: false
         }
     }
 
@@ -93,6 +97,7 @@ package struct SharePreview: Sendable {
             case .text(let text): ("note", text)
             case .file(let title): ("file", title)
             case .term(let text, _, let code): text.isEmpty ? ("code", code) : ("text", text)
+            case .name(let text, _), .person(let text): ("text", text)
             case .medicine(let name, _): ("medicine", name)
             case .medication(let id): ("medicine", "Medication/\(id)")
             }

@@ -41,6 +41,7 @@ extension ShareReceiver {
         // First: what says where copies come from must be there when they are.
         kept.note = set.note
         try vault.keystore.keep(kept, of: glass.id)
+        try await discard(outgrownBy: arrivals, from: custodian)
         try await keep(arrivals.copies)
         emergencies.arrivals.step()
     }

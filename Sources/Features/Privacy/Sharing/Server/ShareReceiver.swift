@@ -89,10 +89,8 @@ package final class ShareReceiver: Sendable {
         var list = WireShareProgressList()
         list.sealingKey = (try keys().first?.ownRecipient ?? []).field
         list.ledgerHeight = engine.head.tip.height
-        // A node refuses a message with a field that it does not know. Older ones have halted by
-        // the time that this version is active.
-        let isUnderstood = try ContractVersions.isActive(
-            Contracts.Name.members.rawValue, MemberKind.membersVersion, state.overlay)
+        // A node refuses a message with a field that it does not know.
+        let isUnderstood = try state.takesExcerpts
         for (id, share) in shares
         where !share.isOver(atMs: clock())
             && refused.withLock({ $0[id].map { $0 <= .now } ?? true })
@@ -102,7 +100,12 @@ package final class ShareReceiver: Sendable {
             if table.isWithheld(id), !progress.withheld { continue }
             progress.share = id.bytes.field
             // Even an empty list tells the custodian that this node takes merged Patients.
-            if !progress.hasMerged { progress.merged = WireMergedPatients() }
+            if !progress.hasMerged, isUnderstood {
+                progress.merged = WireMergedPatients()
+                // What was kept back until now may come as an excerpt.
+                progress.height = 0
+                progress.locator = Data()
+            }
             if !isUnderstood { progress.clearMerged() }
             progress.segments = arriving[id]?.segments ?? 0
             list.shares.append(progress)
@@ -168,6 +171,7 @@ package final class ShareReceiver: Sendable {
             if let one = try await open(batch, from: custodian, intents) { opened.append(one) }
         }
         guard !opened.isEmpty else { return }
+        for one in opened { try await discard(outgrownBy: one.arrivals, from: custodian) }
         try await keep(opened.flatMap(\.arrivals.copies))
         try opened.forEach(noteProgress)
         emergencies.arrivals.step()
@@ -240,6 +244,9 @@ package final class ShareReceiver: Sendable {
         if batch.file {
             if arrivals.isWhole, !kept.progress.files.isEmpty { kept.progress.files.removeFirst() }
         } else if arrivals.isWhole, !arriving.isLate(id) {
+            if try !kept.progress.hasMerged && state.takesExcerpts {
+                kept.progress.merged = WireMergedPatients()
+            }
             kept.progress.height = batch.height
             // Store only a valid locator, since the progress must be readable at the next start.
             kept.progress.locator = (Identifier(batch.locator)?.bytes ?? []).field

@@ -11,11 +11,13 @@ extension ShareSender {
     ///     grantee must be able to read it, and it must be about the patient: a record may once
     ///     have been misfiled.
     ///   - maySay: whether to include the name of a referenced Medication with these classes.
+    ///   - abridging: what to send in place of the whole content.
     func version(
         _ found: Found, under ring: Ring, segment: Int, adding classes: Choice<Sensitivity> = .none,
         about patient: Identifier? = nil,
         where isMeant: (StoredVersion) throws -> Bool = { _ in true },
-        naming maySay: (Choice<Sensitivity>) -> Bool = { _ in true }
+        naming maySay: (Choice<Sensitivity>) -> Bool = { _ in true },
+        abridging: (StoredVersion) throws -> Excerpt? = { _ in nil }
     ) async throws -> WireSharedVersion? {
         let (row, place) = found
         var wire = WireSharedVersion()
@@ -24,19 +26,48 @@ extension ShareSender {
         wire.transaction = place.transaction.bytes.field
         wire.locator = row.locator.bytes.field
         do {
-            wire.slot = try vault.slot(of: row.locator, under: ring).field
             if segment == 0 {
                 let stored = try await records.open(row, for: .delivery)
                 guard try isMeant(stored) else { return nil }
                 var beside = try await beside(stored, adding: classes, naming: maySay)
                 if let patient { try file(&beside, of: stored, under: patient) }
+                if let excerpt = try abridging(stored) {
+                    return try self.version(wire, excerpt, of: stored, beside, under: ring)
+                }
                 wire.beside = try vault.sealBeside(Wire.encode(beside), row.locator).field
             }
+            wire.slot = try vault.slot(of: row.locator, under: ring).field
             wire.segments = [try await vault.segment(segment, of: row.locator)]
         } catch {
             throw VaultProblem.error(error)
         }
         return wire
+    }
+
+    /// An excerpt travels as a disclosure, which ties its elements to the ledger's commitment.
+    /// `nil` if the version cannot be taken apart.
+    private func version(
+        _ place: WireSharedVersion, _ excerpt: Excerpt, of stored: StoredVersion,
+        _ whole: WireSharedSidecar, under ring: Ring
+    ) throws -> WireSharedVersion? {
+        let content = stored.content
+        let locator = stored.row.locator
+        guard let secret = try vault.keystore.slot(locator)?.keys.secret,
+            let kept = excerpt.of(try JSONDocument(parsing: content).root)
+        else { return nil }
+        let disclosure = WireDisclosure(
+            content, secret: secret, elements: { ElementLines.visit(content, $0) },
+            showing: excerpt.shows)
+        let named = Set(
+            ReferenceFinder.references(in: try JSONDocument(parsing: kept).root).map(\.text))
+        var beside = whole
+        beside.mediaType = Sidecar.excerptType
+        beside.contentBytes = UInt64(kept.count)
+        beside.references.removeAll { $0.text != Medicine.mark && !named.contains($0.text) }
+        var wire = place
+        let fits = try wire.seal(
+            Wire.encode(disclosure), beside: Wire.encode(beside), locator: locator, under: ring)
+        return fits ? wire : nil
     }
 
     private func beside(

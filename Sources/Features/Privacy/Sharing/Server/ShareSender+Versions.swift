@@ -152,15 +152,17 @@ extension ShareSender {
         // The grantee only claims to have the first segment, so check access for each one.
         var isHeldBack = try await quotesBeyond(given, one.row, of: subject)
         if segment > 0, !isHeldBack {
-            isHeldBack = try await !isMeant(records.open(one.row, for: .rule))
+            let stored = try await records.open(one.row, for: .rule)
+            isHeldBack = try !isMeant(stored) || excerpt(of: stored, for: given) != nil
         }
         if !isHeldBack,
             let version = try await version(
                 one, under: given.ring, segment: segment, adding: billed,
                 about: orderersPatient(of: one.row, given), where: isMeant,
-                naming: { given.mayReach(one.row.record, as: $0) })
+                naming: { given.mayReach(one.row.record, as: $0) },
+                abridging: { try excerpt(of: $0, for: given) })
         {
-            return Part(version: version, isWhole: segment == count - 1)
+            return Part(version: version, isWhole: version.segments.allSatisfy(\.final))
         }
         return Part(isWithdrawn: try await isWithdrawn(one, given, of: subject))
     }
@@ -177,7 +179,8 @@ extension ShareSender {
         batch.locator = wanted.record
         guard let record = Identifier(wanted.record), let namedBy = Identifier(wanted.namedBy),
             try isOwn(record), try isOwn(namedBy), try covers(given, namedBy),
-            let row = try records.index.current(record: record), try await names(namedBy, row),
+            let row = try records.index.current(record: record),
+            try await names(namedBy, row, given),
             try records.imports.mayAccompany(row, namedBy),
             let place = try records.index.places(of: record).first(where: { $0.row == row })
         else { return batch }
@@ -286,11 +289,17 @@ extension ShareSender {
     }
 
     /// Whether the newest version of a record names a file.
-    private func names(_ record: Identifier, _ file: VersionRow) async throws -> Bool {
+    private func names(_ record: Identifier, _ file: VersionRow, _ given: Given) async throws
+        -> Bool
+    {
         guard let row = try records.index.current(record: record), !row.deleted else {
             return false
         }
         let stored = try await records.open(row, for: .rule)
+        // An allergy goes without its files.
+        guard try !unclassified(in: stored, given).contains(where: \.part.isFile) else {
+            return false
+        }
         return try references(of: stored).contains { $0.target == "Binary/\(file.record)" }
     }
 }

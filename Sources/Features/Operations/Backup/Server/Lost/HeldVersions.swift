@@ -37,14 +37,17 @@ struct HeldVersions: MemberCallHandler {
 
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         if call.name == Self.list {
-            return try call.question(as: [Item].self).prefix(Self.itemsMax).compactMap { item in
-                try copy(item, of: call.member).map {
+            var held = [Item]()
+            for item in try call.question(as: [Item].self).prefix(Self.itemsMax) {
+                guard let (row, place) = try copy(item, of: call.member),
+                    try await !Sidecar(bytes: records.vault.openSidecar(row.locator)).isExcerpt
+                else { continue }
+                held.append(
                     Item(
-                        record: item.record, version: item.version,
-                        transaction: $0.place.transaction,
-                        patient: try patient(of: $0.row, at: call.member))
-                }
+                        record: item.record, version: item.version, transaction: place.transaction,
+                        patient: try patient(of: row, at: call.member)))
             }
+            return held
         }
         if call.name == Self.drop { return try await drop(call.question(), of: call.member) }
         guard call.name == Self.fetch else { return nil }

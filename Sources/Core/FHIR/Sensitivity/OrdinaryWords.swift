@@ -1,0 +1,99 @@
+/// A closed vocabulary for directions, units, routine tests and qualifiers. A text is ordinary if it
+/// has nothing but these words, numbers and punctuation.
+///
+/// No word here may name or hint at a sensitive condition, alone or with others. That rules out
+/// "pill", "sleep", "viral", "load", "prophylaxis" and "withdrawal". The list is model-written.
+package enum OrdinaryWords {
+    private static let directions = """
+        a about after afternoon again alternate am an and apply as at bd bed bedtime before between \
+        bid both breakfast by chew continue crush daily day days dinner directed dissolve do dose \
+        doses during each eight empty evening every exceed five food for four from full give glass \
+        half hour hourly hours hr hrs if in increase inhale inject instil into is lunch max maximum \
+        meal meals midday min minute minutes monday month monthly months more morning necessary \
+        needed night nightly no noon not od of on once one or other per plenty pm prn q4h q6h q8h \
+        q12h qd qds qid reduce required same saturday seven six start stop sunday swallow take taken \
+        tds ten than the then thinly three thursday tid time times to tuesday twelve twice two until \
+        up use water wednesday friday week weekly weeks when whole with without x year years \
+        most over second seconds cough fever headache itching nausea pain wheeze \
+        abends cada comprimido comprimidos comprimé comprimés día fois horas jour mal matin mittags \
+        morgens par soir tablette tabletten täglich veces vez zweimal
+        """
+    private static let forms = """
+        ampoule application cap caps capsule capsules cream drop drops gel infusion inhalation \
+        inhaled inhaler injection intramuscular intravenous iv mouth nasal ointment oral orally pack \
+        patch patches po puff puffs route sachet sachets sc solution spray sprays subcutaneous \
+        sublingual suspension syrup tab tablet tablets tabs topical
+        """
+    private static let units = """
+        beats bpm breaths c cel celsius cm d deg degc degf degrees dl fl g gram grams h hg in iu kg \
+        kpa l lb lbs m m2 mcg meq mg microgram micrograms milligram milligrams miu ml mm mm3 mmhg \
+        mmol mo mol ms mu ng nmol percent pg pmol s score u ug ul umol unit units wk µg µl µmol
+        """
+    private static let tests = """
+        a1c acid alanine albumin alkaline alp alt aminotransferase arterial aspartate assay ast \
+        automated b12 basic basophils bicarbonate bilirubin blood bmi body calcium carbon cbc cell \
+        cells chloride cholesterol coagulation complete comprehensive corpuscular count creatinine \
+        crp diastolic dioxide direct ecg egfr electrolytes eosinophils erythrocytes estimated \
+        fasting ferritin filtration folate fraction free function glomerular glucose haematocrit \
+        haemoglobin hba1c hdl heart height hematocrit hemoglobin index inr iron lactate ldl \
+        leukocytes lipid lymphocytes magnesium mass mcv mean metabolic moles monocytes neutrophils \
+        nitrogen oximetry oxygen panel phosphatase phosphate plasma platelet platelets potassium \
+        pressure protein pulse rate ratio red respiratory saturation serum sodium spo2 systolic \
+        temperature thyrotropin total triglyceride triglycerides troponin tsh urea uric urine \
+        venous vitamin volume weight white abo absolute anion bnp bp calculation capillary \
+        circumference concentration ct culture digoxin distribution ekg entitic erythrocyte \
+        esterase gap gfr group interval ketones leukocyte level liver mch mchc mri natriuretic \
+        neutrophil nitrite o peptide ph prothrombin qrs qt qtc ray rh sedimentation strip t4 test \
+        thyroid thyroxine ultrasound urinalysis width \
+        booster covid diphtheria influenza measles mmr mumps pertussis pneumococcal polio rubella \
+        seasonal tetanus vaccine
+        """
+    private static let qualifiers = """
+        abdomen ankle arm back bilateral chest ear ears elbow eye eyes foot hand head hip knee left \
+        leg lower neck nose right shoulder skin stomach upper wrist \
+        above abnormal absent active amb ambulatory appointment below community completed \
+        confirmed consultation critical detected diagnosis differential emer emergency encounter \
+        entered error exam final growth high home imaging imp inactive inpatient item lab \
+        laboratory list low mild moderate negative non normal ordered outpatient performer \
+        positive present primary problem provisional range reactive recurrence reference refuted \
+        relapse remission remote resolved routine severe signs stay trace unconfirmed unknown \
+        urgent visit vital ward yes \
+        admission check diagnostic follow general hospital medical nurse patient physician \
+        practice procedure referral room structure \
+        dr mr mrs ms prof oid urn uuid
+        """
+    private static let all = Set(
+        [directions, forms, units, tests, qualifiers].flatMap { $0.split(separator: " ") })
+
+    /// Signs beyond ASCII that directions and units have.
+    private static let signs: Set<Character> = ["°", "×", "–", "—", "·", "≤", "≥", "’"]
+
+    /// Whether they make up a text, perhaps with some words more.
+    package static func make(_ text: String, with more: [String] = []) -> Bool {
+        let more = Set(more.flatMap(words))
+        return words(text).allSatisfy { word in
+            // A number may run into its unit, as in "500mg".
+            let rest = word.drop(while: \.isNumber)
+            return rest.isEmpty || all.contains(rest) || more.contains(word)
+        }
+    }
+
+    /// Whether a text is a number or a code, with no word in it but these.
+    static func isSerial(_ text: String) -> Bool {
+        words(text).allSatisfy { word in
+            word.allSatisfy(\.isHexDigit)
+                || word.split(whereSeparator: \.isNumber).allSatisfy {
+                    $0.utf8.count <= serialLettersMax || all.contains($0)
+                }
+        }
+    }
+
+    /// As in "N02BE01".
+    private static let serialLettersMax = 2
+
+    private static func words(_ text: String) -> [Substring] {
+        text.lowercased().split {
+            $0.isASCII ? !$0.isLetter && !$0.isNumber : signs.contains($0)
+        }
+    }
+}

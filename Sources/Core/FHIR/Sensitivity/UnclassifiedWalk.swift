@@ -1,0 +1,395 @@
+/// Visits every value of a resource along with its datatype, and notes the `Unclassified` ones.
+struct UnclassifiedWalk {
+    private(set) var findings: [Unclassified.Finding] = []
+    private let rules = SensitivityTable.shared
+
+    /// Where the walk is, and what a part weighs there.
+    private struct Place {
+        var path: [ElementPath.Step] = []
+        var weight = Unclassified.Weight.topic
+        /// The most that anything below may weigh.
+        var limit = Unclassified.Weight.topic
+        /// Whether it is within an element that goes whole or not at all, which `path` then names.
+        var isIndivisible = false
+        /// Whether only people's ids are looked for.
+        var isExempt = false
+
+        func at(_ step: ElementPath.Step) -> Place {
+            var place = self
+            if !isIndivisible { place.path.append(step) }
+            return place
+        }
+
+        func weighing(atMost most: Unclassified.Weight) -> Place {
+            var place = self
+            place.limit = min(limit, most)
+            return place
+        }
+    }
+
+    /// Longer text is prose, even where a name is expected.
+    private static let termBytesMax = 120
+
+    /// Types that are of use with nothing but their `topics`, numbers and dates.
+    private static let coded: Set<String> = [
+        "Condition", "DiagnosticReport", "Encounter", "Immunization", "MedicationAdministration",
+        "MedicationDispense", "MedicationRequest", "MedicationStatement", "Observation",
+        "Procedure", "ServiceRequest",
+    ]
+    private static let topics: Set<String> = [
+        "code", "contained", "medicationCodeableConcept", "medicationReference",
+        "modifierExtension", "vaccineCode",
+    ]
+    /// Nobody can treat a patient safely without these, whatever they say.
+    private static let essential: [String: Set<String>] = [
+        "AllergyIntolerance": ["code"],
+        "AllergyIntolerance.reaction": ["manifestation", "substance"],
+        "Patient": ["identifier", "photo"],
+    ]
+    /// Resources that describe who and where, not what.
+    private static let parties: Set<String> = [
+        "Coverage", "Location", "Organization", "Patient", "Practitioner", "PractitionerRole",
+        "RelatedPerson",
+    ]
+    /// Datatypes whose strings are names, addresses and numbers.
+    private static let inertTypes: Set<String> = [
+        "Address", "ContactPoint", "HumanName", "SampledData",
+    ]
+    /// Elements that qualify a finding without stating one.
+    private static let qualifiers: Set<String> = [
+        "bodySite", "category", "class", "clinicalStatus", "courseOfTherapyType",
+        "dataAbsentReason", "doseNumberString", "form", "function", "interpretation", "laterality",
+        "method", "modality", "priority", "referenceRange", "relationship", "role", "route",
+        "seriesDosesString", "severity", "site", "sopClass", "verificationStatus",
+    ]
+    private static let serials: Set<String> = [
+        "distinctIdentifier", "linkId", "lotNumber", "modelNumber", "serialNumber",
+    ]
+    private static let directions: Set<String> = ["dosage", "dosageInstruction", "statusReason"]
+    /// References whose display names a finding.
+    private static let reasons: Set<String> = [
+        "about", "addresses", "condition", "detail", "focus", "reasonReference", "supportingInfo",
+        "supportingInformation",
+    ]
+
+    mutating func visit(root resource: JSONView) {
+        let type = resource["resourceType"]?.string ?? ""
+        let labels = resource["meta"]?["security"]?.elementsOrSelf
+        var place = Place()
+        place.isExempt =
+            type == "Coverage" || labels?.contains(where: SensitivityLabel.isDeclassified) == true
+        if type == "AllergyIntolerance" { place.limit = .statement }
+        visit(resource: resource, place)
+    }
+
+    private mutating func visit(resource: JSONView, _ place: Place) {
+        guard let type = resource["resourceType"]?.string.flatMap(TypeLayout.init(resourceType:))
+        else { return add(.text(""), place) }
+        let isParty =
+            type.name == "Patient" || !place.path.isEmpty && Self.parties.contains(type.name)
+        visit(members: resource, of: type, isParty ? place.weighing(atMost: .incidental) : place)
+    }
+
+    private mutating func visit(members object: JSONView, of parent: TypeLayout, _ outer: Place) {
+        let owner = parent.name
+        for (key, value) in object.members {
+            guard let name = key.string, name != "resourceType" else { continue }
+            var place = outer.at(.name(name))
+            if Self.coded.contains(owner), !Self.topics.contains(name) { place.weight = .statement }
+            if Self.directions.contains(name) { place = place.weighing(atMost: .statement) }
+            if Self.qualifiers.contains(name) { place = place.weighing(atMost: .incidental) }
+            if Self.essential[owner]?.contains(name) == true { place.isExempt = true }
+            let type = name.hasPrefix("_") ? TypeLayout.element : parent.element(named: name)?.type
+            guard let type else {
+                add(.text(""), place)
+                continue
+            }
+            guard value.kind == .array else {
+                visit(value, as: type, named: name, in: parent, place)
+                continue
+            }
+            for (index, item) in value.elements.enumerated() {
+                visit(item, as: type, named: name, in: parent, place.at(.index(index)))
+            }
+        }
+    }
+
+    private mutating func visit(
+        _ value: JSONView, as type: TypeLayout, named name: String, in parent: TypeLayout,
+        _ place: Place
+    ) {
+        switch type.name {
+        case "string", "markdown", "id", "uri", "url", "canonical":
+            visit(value.string ?? "", as: type.name, named: name, in: parent, place)
+        case "Annotation":
+            add(.text(value["text"]?.string ?? ""), place)
+            var author = place
+            author.isExempt = true
+            visit(members: value, of: type, author)
+        case "Attachment", "base64Binary": add(file: value["title"]?.string ?? "", place)
+        case "Narrative":
+            let text = value["div"]?.string ?? ""
+            guard value["status"]?.isString("additional") == true else {
+                return add(wording: text, place.weighing(atMost: .incidental))
+            }
+            add(.text(text), place)
+        case "Coding":
+            let coding = CodingView(json: value)
+            // Dropping a security label would lower the record's protection.
+            if name != "security", name != "tag" || coding.display != nil {
+                visit(codings: [coding], text: nil, place)
+            }
+            visit(coding: value, isMedicine: false, keepsCode: name == "security", place)
+        case "CodeableConcept": visit(concept: value, named: name, in: parent, place)
+        case "Reference": visit(reference: value, as: type, named: name, place)
+        case "Identifier": visit(identifier: value, as: type, in: parent, place)
+        case "Extension": visit(extension: value, as: type, place)
+        default:
+            if type.form == .anyResource {
+                visit(resource: value, place)
+            } else if type.form == .complex {
+                visit(members: value, of: type, place)
+            }
+        }
+    }
+
+    private mutating func visit(
+        _ text: String, as type: String, named name: String, in parent: TypeLayout, _ place: Place
+    ) {
+        let incidental = place.weighing(atMost: .incidental)
+        // Other records refer to a resource by its id. The rest was judged with its parent.
+        let isStructural =
+            name == "id" && parent.isResource || name == "system"
+            || parent.isExtension && name == "url"
+            || ["Identifier", "Reference"].contains(parent.name) && name != "id"
+        guard !isStructural, !Self.inertTypes.contains(parent.name) || name == "id" else { return }
+        if text.contains("Binary/"), type != "string" {
+            add(file: "", place)
+        } else if !["string", "markdown"].contains(type) || name == "id"
+            || Self.serials.contains(name)
+        {
+            if !Self.isAdministrative(text) { add(serial: text, incidental) }
+        } else if name == "unit" {
+            add(wording: text, place.weighing(atMost: .caption))
+        } else if place.limit < .topic {
+            add(wording: text, place)
+        } else {
+            add(term: text, place)
+        }
+    }
+
+    private mutating func visit(extension value: JSONView, as type: TypeLayout, _ outer: Place) {
+        let url = value["url"]?.string ?? ""
+        var place = Self.isBookkeeping(url) ? outer.weighing(atMost: .incidental) : outer
+        place.isIndivisible = true
+        // Its URL alone can state a finding. A part of an extension has a plain name.
+        if url.contains(":") || !outer.isIndivisible, !Self.isAdministrative(url) {
+            add(.term("", system: url, code: url), place)
+        }
+        visit(members: value, of: type, place)
+    }
+
+    private mutating func visit(
+        identifier: JSONView, as type: TypeLayout, in parent: TypeLayout, _ outer: Place
+    ) {
+        let place = outer.weighing(atMost: .incidental)
+        let text = identifier["value"]?.string ?? ""
+        if identifier["system"]?.isString("urn:cairn:person") == true {
+            let isAccount = ["Patient", "RelatedPerson"].contains(parent.name)
+            add(.person(isAccount ? "" : text), place)
+        } else {
+            add(serial: text, place)
+        }
+        visit(members: identifier, of: type, place)
+    }
+
+    private mutating func visit(
+        reference: JSONView, as type: TypeLayout, named name: String, _ place: Place
+    ) {
+        let literal = reference["reference"]?.string ?? ""
+        let display = reference["display"]?.string
+        let shown = place.at(.name("display"))
+        if literal.contains("Binary/") { return add(file: display ?? "", place) }
+        visit(members: reference, of: type, place)
+        if name == "medicationReference" {
+            if case .relative("Medication", let id, _) = ReferenceTarget(literal) {
+                add(.medication(id: id), place)
+            } else if !literal.hasPrefix("#") {
+                add(.medicine(display ?? ""), place)
+            }
+            if let display { add(.medicine(display), shown.weighing(atMost: .caption)) }
+        } else if let display, Self.reasons.contains(name) {
+            add(term: display, shown)
+        } else if let display, !OrdinaryWords.make(display) {
+            let isTelling = !rules.words.classes(of: display).isEmpty
+            add(
+                isTelling ? .text(display) : .name(display, reference: literal),
+                shown.weighing(atMost: .incidental))
+        }
+    }
+
+    // MARK: Concepts
+
+    private mutating func visit(
+        concept value: JSONView, named name: String, in parent: TypeLayout, _ place: Place
+    ) {
+        let concept = CodeableConceptView(json: value)
+        let isMedicine =
+            ["medicationCodeableConcept", "vaccineCode"].contains(name)
+            || parent.name.hasPrefix("Medication")
+                && ["code", "itemCodeableConcept"].contains(name)
+        if isMedicine {
+            visit(medicine: concept, place)
+        } else {
+            visit(codings: concept.codings, text: concept.text, place)
+        }
+        for (index, coding) in value.items("coding").enumerated() {
+            let name = coding["display"]?.string ?? concept.text
+            visit(
+                coding: coding, isMedicine: isMedicine, name: name,
+                place.at(.name("coding")).at(.index(index)))
+        }
+        omit(membersOf: value, besides: ["coding", "text"], place)
+        guard let text = concept.text else { return }
+        // People type what they like beside a code.
+        let isRepeated = concept.codings.contains { $0.display == text }
+        guard isRepeated || text.utf8.count <= Self.termBytesMax else {
+            return add(.text(text), place.at(.name("text")).weighing(atMost: .statement))
+        }
+        add(
+            caption: text, of: concept.codings.first { rules.judges($0.json) }, isMedicine,
+            place.at(.name("text")).weighing(atMost: isRepeated ? .caption : .statement))
+    }
+
+    /// Notes a concept that has no known code.
+    private mutating func visit(codings: [CodingView], text: String?, _ place: Place) {
+        let name = text ?? codings.lazy.compactMap(\.display).first ?? ""
+        // An administrative code, such as "other", says nothing about the text beside it.
+        let isKnown = codings.contains {
+            rules.judges($0.json)
+                || $0.system.map(Self.isAdministrative) == true
+                    && (text == nil || text == $0.display)
+        }
+        // Where the record can go without the concept, its texts and codes are judged one by one.
+        guard !isKnown, min(place.weight, place.limit) == .topic,
+            name.isEmpty || !OrdinaryWords.make(name)
+        else { return }
+        guard name.utf8.count <= Self.termBytesMax else { return add(.text(name), place) }
+        let coding = codings.first
+        add(.term(name, system: coding?.system ?? "", code: coding?.code ?? ""), place)
+    }
+
+    /// - Parameter name: what a medicine with this code is called.
+    private mutating func visit(
+        coding value: JSONView, isMedicine: Bool, name: String? = nil, keepsCode: Bool = false,
+        _ outer: Place
+    ) {
+        let coding = CodingView(json: value)
+        let place = outer.weighing(atMost: .caption)
+        let system = coding.system ?? ""
+        let code = coding.code ?? ""
+        let isNumbered = OrdinaryWords.isSerial(code)
+        let isKnown =
+            Self.isAdministrative(system)
+            || isNumbered && (rules.judges(value) || system == Self.cvx)
+            || system.isEmpty && code.first?.isNumber != true && OrdinaryWords.make(code)
+        if !isKnown, !keepsCode {
+            let part: Unclassified =
+                isMedicine && isNumbered
+                ? .medicine(name ?? "") : .term("", system: system, code: code)
+            for element in ["system", "code", "version"] { add(part, place.at(.name(element))) }
+        }
+        if let version = coding.json["version"]?.string, !version.hasPrefix(system + "/") {
+            add(serial: version, place.at(.name("version")).weighing(atMost: .incidental))
+        }
+        omit(
+            membersOf: value, besides: ["system", "code", "version", "display", "userSelected"],
+            place)
+        guard let display = coding.display, !isKnown || display.lowercased() != code.lowercased()
+        else { return }
+        add(caption: display, of: coding, isMedicine, place.at(.name("display")))
+    }
+
+    /// The rules classify the substances of ATC and all vaccines. The formulary judges by names.
+    private mutating func visit(medicine concept: CodeableConceptView, _ place: Place) {
+        let name = concept.displayText ?? ""
+        guard name.utf8.count <= Self.termBytesMax || concept.text == nil else {
+            return add(.text(name), place)
+        }
+        let isCoded = concept.codings.contains {
+            $0.system == Self.cvx
+                || Self.atc.contains($0.system ?? "") && $0.code?.count == "N02BE01".count
+        }
+        add(.medicine(name, isCoded: isCoded), place)
+    }
+
+    private static let cvx = "http://hl7.org/fhir/sid/cvx"
+    private static let atc = Set(SensitivityRules.systems.filter { $0.0 == "atc" }.map(\.1))
+
+    // MARK: Findings
+
+    private mutating func add(_ part: Unclassified, _ place: Place) {
+        if case .person = part {} else if place.isExempt { return }
+        findings.append(
+            Unclassified.Finding(
+                part: part, weight: min(place.weight, place.limit), path: place.path))
+    }
+
+    /// Whoever reads a record may read its files, so it stays with them.
+    private mutating func add(file title: String, _ outer: Place) {
+        var place = outer
+        place.weight = .topic
+        add(.file(title), place)
+    }
+
+    /// Notes the ids and extensions of a concept or a coding.
+    private mutating func omit(
+        membersOf value: JSONView, besides known: Set<String>, _ place: Place
+    ) {
+        for (key, member) in value.members where !known.contains(key.string ?? "") {
+            let text = String(decoding: member.rawBytes, as: UTF8.self)
+            add(wording: text, place.at(.name(key.string ?? "")).weighing(atMost: .incidental))
+        }
+    }
+
+    private mutating func add(
+        caption text: String, of coding: CodingView?, _ isMedicine: Bool, _ place: Place
+    ) {
+        guard !OrdinaryWords.make(text) else { return }
+        let term = Unclassified.term(text, system: coding?.system ?? "", code: coding?.code ?? "")
+        add(isMedicine ? .medicine(text) : term, place)
+    }
+
+    private mutating func add(term text: String, _ place: Place) {
+        guard !OrdinaryWords.make(text) else { return }
+        let isShort = text.utf8.count <= Self.termBytesMax
+        add(isShort ? .term(text, system: "", code: "") : .text(text), place)
+    }
+
+    /// Text that gives its record no label. No rule of a member vouches for a keyword in it.
+    private mutating func add(wording text: String, _ place: Place) {
+        guard !OrdinaryWords.make(text) else { return }
+        let isTelling = !rules.words.classes(of: text).isEmpty
+        add(isTelling ? .text(text) : .term(text, system: "", code: ""), place)
+    }
+
+    private mutating func add(serial text: String, _ place: Place) {
+        if !OrdinaryWords.isSerial(text) { add(wording: text, place) }
+    }
+
+    /// Whether a code system or an extension is one of the standards' own, or Cairn's.
+    private static func isAdministrative(_ system: String) -> Bool {
+        let clinical = ["/sid/", "icd", "urn:cairn:codes:", "urn:cairn:question"]
+        guard !clinical.contains(where: { system.contains($0) }) else { return false }
+        return [
+            "http://terminology.hl7.org/", "http://hl7.org/fhir/", "http://dicom.nema.org/",
+            "http://unitsofmeasure.org", "urn:ietf:", "urn:iso:", "urn:cairn:",
+        ].contains(where: { system.hasPrefix($0) })
+    }
+
+    /// Whether an extension is one of Cairn's own that hold neither typed text nor a file.
+    private static func isBookkeeping(_ url: String) -> Bool {
+        url.hasPrefix("urn:cairn:")
+            && !["reason", "comment", "file", "original"].contains { url.contains($0) }
+    }
+}
