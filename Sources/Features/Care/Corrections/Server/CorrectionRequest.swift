@@ -27,6 +27,8 @@ struct CorrectionRequest: Sendable {
         var isUnsent: Bool?
         /// At the other member, the ledger id of the note. The request is erased with that note.
         var origin: String?
+        /// See `CorrectionRequest.tag(of:for:)`. Earlier releases used `person` instead.
+        var tag: String?
 
         var filing: PatientFiling {
             PatientFiling(
@@ -52,6 +54,14 @@ struct CorrectionRequest: Sendable {
         self.record = record
         self.person = person
         self.content = content
+    }
+
+    /// Marks the answer to a person's request. It does not name them, since it may be shared.
+    ///
+    /// - Parameter subject: the patient at that person's member, which no other member knows.
+    static func tag(of person: Identifier, for subject: Identifier) -> String {
+        let prefix = Array("cairn/v1/correction-requester\0".utf8)
+        return "\(Digest.sha256(prefix + subject.bytes + person.bytes))"
     }
 
     /// Whether this member has to answer it.

@@ -45,8 +45,8 @@ extension CorrectionRequests {
         let connection = try connections(of: request.person, among: had).first { terms in
             try Identifier(terms.patient).flatMap { try index.subject(of: $0) } == subject
         }
-        guard let connection,
-            let home = try index.patient(ofSubject: try access.portalSubject(of: connection))
+        guard let own = try connection.flatMap(access.portalSubject),
+            let home = try index.patient(ofSubject: own)
         else { throw Self.unconnected }
         var note = request.content
         note.text = ""
@@ -54,6 +54,7 @@ extension CorrectionRequests {
         note.text = request.content.text
         note.home = "\(home.record)"
         note.isUnsent = true
+        note.tag = CorrectionRequest.tag(of: request.person, for: own)
         try await store.update(note.id) { $0 == nil ? note : nil }
         do { try await send(request.id) } catch { jobs.add(.send(request.id)) }
     }

@@ -6,7 +6,7 @@ import Sharing
 final class CorrectionRequests: Sendable {
     /// The system of a Task's identifier, whose value is the request's id.
     private static let idSystem = "urn:cairn:correction-request"
-    /// The system of a Task's tag, whose code is the person who asked.
+    /// The system of a Task's tag, by which the person who asked finds it.
     private static let personSystem = "urn:cairn:correction-requester"
     /// The limit on one person's open requests, so that nobody can flood the queue.
     private static let openMax = 20
@@ -82,10 +82,13 @@ final class CorrectionRequests: Sendable {
     /// The Tasks that answer the caller's requests, the newest first.
     func answers(to reader: RecordReader) throws -> [FoundRecord] {
         guard reader.request.caller.speaksForPatients else { return [] }
-        let match = TokenMatch.exact(
-            system: Self.personSystem, code: "\(reader.request.caller.person)")
+        let person = reader.request.caller.person
+        let tags = reader.request.own.map { CorrectionRequest.tag(of: person, for: $0) }
+        let matches = (tags + ["\(person)"]).map {
+            TokenMatch.exact(system: Self.personSystem, code: $0)
+        }
         let query = IndexQuery(
-            type: "Task", clauses: [.token(parameter: "_tag", anyOf: [match])],
+            type: "Task", clauses: [.token(parameter: "_tag", anyOf: matches)],
             sort: .lastUpdatedDescending, limit: Self.answersMax)
         return try index.rows(query, in: reader.scope)
     }
@@ -134,11 +137,12 @@ final class CorrectionRequests: Sendable {
             let patient = try index.patient(ofSubject: found.data.subject)
         else { throw NodeError(.notFound, "there is no such record to correct") }
         let sidecar = try await access.records.open(found.row, for: .rule).sidecar
+        let localTag = found.data.subject.map { CorrectionRequest.tag(of: asked.person, for: $0) }
         let content = CorrectionRequest.Content(
             id: "\(asked.id)", record: "\(asked.record)", person: "\(asked.person)",
             text: asked.content.text, atMs: access.clock(), patient: "\(patient.record)",
             authors: (sidecar.earlierAuthors + [sidecar.author]).map { "\($0)" },
-            origin: origin?.description)
+            origin: origin?.description, tag: origin == nil ? localTag : asked.content.tag)
         let turn = await turns.take(["\(asked.person)"])
         defer { turn.end() }
         if try await isNew(asked) { try await store.put(content) }
@@ -195,9 +199,9 @@ final class CorrectionRequests: Sendable {
             try record.flatMap { try index.current(record: $0) }
                 .map { JSONObject.reference($0.reference) }
         }
+        let tag = request.content.tag ?? request.content.person
         let task = JSONObject([
-            "meta": JSONObject(["tag": [JSONObject.coding(Self.personSystem, "\(request.person)")]]
-            ),
+            "meta": JSONObject(["tag": [JSONObject.coding(Self.personSystem, tag)]]),
             "identifier": [JSONObject.identifier(Self.idSystem, "\(request.id)")],
             "status": outcome == nil ? "rejected" : "completed",
             "statusReason": JSONObject(["text": reason]),

@@ -47,7 +47,7 @@ extension DeviceService {
             of: patient, preferring: nil, via: Self.ownSource, evidence: caller.evidence)
         let members = EnrolledDevice.members(
             name: name, patient: patient.row.reference, keyPEM: keyPEM, policy: Self.ownPolicy,
-            enrolledBy: caller.person)
+            isOwn: true)
         try await write([.putting("Device", id: device, members)], as: author)
         changes.step()
         return try await read(device, as: reader)

@@ -49,15 +49,14 @@ struct EnrolledDevice: Sendable {
 
     /// The elements of a new one.
     ///
-    /// - Parameter person: the patient's ledger id, if they enrol it themselves.
+    /// - Parameter isOwn: whether the patient enrols it themselves.
     static func members(
-        name: String, patient: String, keyPEM: String, policy: String,
-        enrolledBy person: Identifier? = nil
+        name: String, patient: String, keyPEM: String, policy: String, isOwn: Bool = false
     ) -> JSONObject {
         JSONObject([
             "extension": [
                 JSONObject.text(keyExtension, keyPEM), JSONObject.text(policyExtension, policy),
-                person.map { JSONObject.text(enrolledByExtension, "\($0)") },
+                isOwn ? JSONObject.text(enrolledByExtension, "patient") : nil,
             ].compactMap { $0 },
             "status": "active",
             "deviceName": [JSONObject(["name": name, "type": "user-friendly-name"])],

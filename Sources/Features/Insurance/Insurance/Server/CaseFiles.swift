@@ -24,7 +24,9 @@ struct Insured: Codable, Sendable {
             ?? (parts.isEmpty ? reference?["display"]?.string ?? "" : parts.joined(separator: " "))
         birthDate = patient?["birthDate"]?.string
         deathDate = patient.flatMap { Death(of: $0) }?.time
-        let all = (patient?.identifiers ?? []) + (reference?.identifiers ?? [])
+        // Her person on the ledger is no business of an insurer.
+        let all = ((patient?.identifiers ?? []) + (reference?.identifiers ?? []))
+            .filter { $0.person == nil }
         identifiers = all.prefix(Self.identifiersMax).compactMap { identifier in
             identifier.system.flatMap { system in identifier.value.map { "\(system)|\($0)" } }
         }

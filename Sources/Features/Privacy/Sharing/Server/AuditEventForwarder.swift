@@ -69,7 +69,7 @@ final class AuditEventForwarder: Sendable {
         let readers = try access.state.accessPolicy(of: access.member).readers
         let identity = access.identity
         return try page.receipts.reversed().enumerated().map { index, receipt in
-            var read = try told(receipt, readers: readers)
+            var read = try told(receipt, to: custodian, readers: readers)
             read.place.ordinal = last + UInt64(index) + 1
             return try WireSignedToldRead(
                 read, node: identity.node,
@@ -102,11 +102,15 @@ final class AuditEventForwarder: Sendable {
     }
 
     /// An audit event in the form that is forwarded to another member.
-    private func told(_ receipt: WireAccessReceipt, readers: String) throws -> WireToldRead {
+    private func told(_ receipt: WireAccessReceipt, to custodian: Identifier, readers: String)
+        throws -> WireToldRead
+    {
         var read = WireToldRead()
         read.place.atMs = receipt.atMs
         read.place.digest = AuditEventForwarder.digest(receipt).field
-        if ["", "name"].contains(readers) { read.person = receipt.person }
+        if ["", "name"].contains(readers), mayName(readerOf: receipt, to: custodian) {
+            read.person = receipt.person
+        }
         let unit = readers == "department" ? try access.state.unit(of: receipt) : nil
         if let unit {
             read.unit = unit
@@ -119,6 +123,17 @@ final class AuditEventForwarder: Sendable {
         read.basis = receipt.basis
         read.records = receipt.records
         return read
+    }
+
+    /// A patient or guardian is named only to a member whose own terms name them, as those of a
+    /// connected provider do.
+    private func mayName(readerOf receipt: WireAccessReceipt, to custodian: Identifier) -> Bool {
+        guard StaffSignatures.arePatientRoles(receipt.roles),
+            let person = Identifier(receipt.person)
+        else { return true }
+        return access.shares.named.shares(naming: person) { _ in 0 }.keys.contains {
+            access.shares.share($0).flatMap { Identifier($0.custodian) } == custodian
+        }
     }
 
     // MARK: Where the records are kept
