@@ -59,6 +59,10 @@ package protocol LedgerContract: Sendable {
     static func patientRoles(
         for command: [UInt8], at member: Identifier, _ state: StateOverlay
     ) throws -> [Role]
+    /// False if the author of such a command must be named all the same. Only their node asks.
+    static func signsAsPatient(
+        _ author: SignaturePolicy.Signer, _ command: [UInt8], _ state: StateOverlay
+    ) throws -> Bool
 }
 
 extension LedgerContract {
@@ -72,6 +76,9 @@ extension LedgerContract {
     package static func patientRoles(
         for command: [UInt8], at member: Identifier, _ state: StateOverlay
     ) throws -> [Role] { [] }
+    package static func signsAsPatient(
+        _ author: SignaturePolicy.Signer, _ command: [UInt8], _ state: StateOverlay
+    ) throws -> Bool { true }
 }
 
 /// The contracts that a program can run. Nodes and verifiers must use the same registry.

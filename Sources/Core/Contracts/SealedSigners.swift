@@ -27,7 +27,9 @@ package enum SealedSigners {
             let author = try Authority.signer(intent.author, state), try areActive(state)
         else { return false }
         let roles = try contract.patientRoles(for: intent.command, at: author.member, state)
-        guard !roles.isEmpty else { return false }
+        guard !roles.isEmpty, try contract.signsAsPatient(author, intent.command, state) else {
+            return false
+        }
         let holdsRole = roles.contains { author.roles.contains($0.rawValue) }
         let isStaff = !author.roles.isEmpty && !StaffSignatures.arePatientRoles(author.roles)
         // Staff can be patients too. With a second signer, they act as staff.

@@ -55,6 +55,50 @@ struct ReleaseAnswerTests {
         try await test.stop()
     }
 
+    /// The ledger names neither patient, so the nodes tell them from other patients.
+    @Test func patientsAskAndAnswerWithoutBeingNamed() async throws {
+        try await TestNetwork.with(["Hospital", "Clinic"]) { network in
+            let hospital = network[0]
+            let releases = hospital.node.access.releases
+            let ada = try await hospital.enrolPatient("41")
+            let asker = try await network[1].enrol(.patient)
+            let stranger = try await network[1].enrol(.patient)
+            try await hospital.administrator.stamp(
+                "release", ReleaseContractCommand.policy(.role(.patient), openMs: 0).bytes)
+            try await network.agree()
+            var command = WireReleaseCommand()
+            command.ask.holder = hospital.id.bytes.field
+            command.ask.terms = try releases.prepare(
+                "Patient/41", card: SealingCard(asker.wallet).bytes, by: asker.id
+            ).bytes.field
+            command.ask.purpose = "patrqt"
+            command.ask.untilMs = network.nowMs + 3_600_000
+            let id = try await asker.stamp("release", Wire.encode(command))
+            func standing() async throws -> ReleaseService.Standing? {
+                try await network.agree()
+                return try await releases.all(for: asker.id).first?.standing
+            }
+            #expect(try await standing() == .pending)
+            try await ada.stamp(
+                "release", ReleaseContractCommand.answer(id, agrees: true, reason: "agreed").bytes)
+            #expect(try await standing() == .approved)
+            let entry = try required(network[1].node.engine.state.release(id))
+            let people = [entry.person] + entry.stamps.map(\.person)
+            #expect(people.map { Identifier($0) } == [nil, nil])
+
+            let key = try ada.wallet.defaultKey.signingKey.publicKey().id
+            try await hospital.administrator.stamp(
+                "people", PeopleCommand.revokeKey(person: ada.id, key: key).bytes)
+            let withdrawal = ReleaseContractCommand.answer(id, agrees: false, reason: "withdrawn")
+            await #expect(throws: SharingParty.Refused.self) {
+                try await stranger.stamp("release", withdrawal.bytes)
+            }
+            #expect(try await standing() == .pending)
+            try await asker.stamp("release", withdrawal.bytes)
+            #expect(try await standing() == .refused)
+        }
+    }
+
     /// The ledger recognizes a repeated answer. A download that failed because the ledger did not
     /// respond can be repeated once.
     @Test func answerAndDownloadCanBeRetriedAfterALostReply() async throws {

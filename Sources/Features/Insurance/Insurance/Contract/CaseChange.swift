@@ -4,12 +4,14 @@ import LedgerCore
 /// One member's step on a policy or a claim.
 struct CaseChange {
     let id: Identifier
-    let member: Identifier
+    let authority: Authority
     /// The person who signed, or on whose behalf the node acts.
     let person: Identifier
     var entry = WireInsuranceEntry()
 
     typealias Step = WireInsuranceCommand.OneOf_Command
+
+    private var member: Identifier { authority.member }
 
     mutating func save(_ state: inout StateOverlay) {
         entry.revision &+= 1
@@ -21,7 +23,9 @@ struct CaseChange {
         throws
     {
         guard Identifier(party) == member else { throw Refusal(.notCustodian) }
-        guard let signer = try Authority.signer(person, state), signer.member == member,
+        let signer =
+            try authority.isSealed ? authority.signers.first : Authority.signer(person, state)
+        guard let signer, signer.member == member,
             SignaturePolicy.or(roles.map { .role($0) }).isMet(by: [signer], at: member)
         else { throw Refusal(.policyNotMet) }
     }
@@ -77,13 +81,23 @@ struct CaseChange {
             try require([.patient, .guardian], at: entry.member, state)
             guard terms == entry.commitment else { throw Refusal(.caseChanged) }
             guard entry.holder.isEmpty else { throw Refusal(.alreadyStamped) }
-            entry.holder = person.bytes.field
+            entry.holder = authority.signerBytes.field
         case .end:
-            do { try requireOfficer(state) } catch is Refusal {
-                try require(Role.recordAuthors + [.patient, .guardian], at: entry.member, state)
-            }
+            try requireParty(state)
             entry.endedMs = context.timeMs
         default: throw Refusal(.malformed)
+        }
+    }
+
+    /// For a patient or guardian, their member's node names itself as the person.
+    private func requireParty(_ state: StateOverlay) throws {
+        if person == authority.node, Identifier(entry.member) == member,
+            try SealedSigners.areActive(state)
+        {
+            return
+        }
+        do { try requireOfficer(state) } catch is Refusal {
+            try require(Role.recordAuthors + [.patient, .guardian], at: entry.member, state)
         }
     }
 
@@ -99,7 +113,7 @@ struct CaseChange {
         guard let replaced = Identifier(submission.replaces),
             let earlier = try state.insurance(replaced), !earlier.isPolicy
         else { throw Refusal(.unknownCase) }
-        var change = CaseChange(id: replaced, member: member, person: person, entry: earlier)
+        var change = CaseChange(id: replaced, authority: authority, person: person, entry: earlier)
         try change.applyToClaim(.cancel(true), &state)
         change.save(&state)
     }

@@ -36,6 +36,13 @@ package enum ClaimsContract: LedgerContract {
         "this requires the patient or guardian role"
     }
 
+    package static func patientRoles(
+        for command: [UInt8], at member: Identifier, _ state: StateOverlay
+    ) -> [Role] {
+        guard case .accept = WireInsuranceCommand(command: command)?.command else { return [] }
+        return [.patient, .guardian]
+    }
+
     package static func apply(
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
         state: inout StateOverlay
@@ -64,7 +71,7 @@ package enum ClaimsContract: LedgerContract {
         guard let id = Identifier(command.id),
             let person = isAcceptance ? authority.author : Identifier(command.person)
         else { throw Refusal(.malformed) }
-        var change = CaseChange(id: id, member: authority.member, person: person)
+        var change = CaseChange(id: id, authority: authority, person: person)
         switch step {
         case .request(let request): try change.request(request, context, state)
         case .submit(let submission): try change.submit(submission, context, &state)

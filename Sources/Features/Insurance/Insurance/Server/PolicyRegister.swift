@@ -267,7 +267,11 @@ struct PolicyRegister: InsurancePart {
             throw NodeError(.forbidden, "a guardian who only reads cannot end a policy")
         }
         let (id, _) = try ledger.entry(text, isPolicy: true)
-        try await ledger.act(.end(true), on: id, for: reader.request.caller.person)
+        let isUnnamed =
+            try !parties.isStaff(reader) && !parties.isOfficer(reader)
+            && SealedSigners.areActive(state.overlay)
+        let person = isUnnamed ? access.identity.node : reader.request.caller.person
+        try await ledger.act(.end(true), on: id, for: person)
         return try await policy(reader, text)
     }
 

@@ -28,10 +28,12 @@ package enum ReleaseContract: LedgerContract {
         guard authority.author != authority.node else { throw Refusal(.policyNotMet) }
         // Whoever else agrees says so with a transaction of their own.
         guard transaction.stamps.allSatisfy({ $0.purpose == .author }),
-            let key = transaction.stamps.first?.key
+            // A sealed signer's key is in what they signed, where only their member can read it.
+            let key = authority.isSealed ? transaction.signedID : transaction.stamps.first?.key
         else { throw Refusal(.stampNotAllowed) }
         switch command.command {
-        case .ask(let ask): try self.ask(ask, transaction.id, key, authority, context, &state)
+        case .ask(let ask):
+            try self.ask(ask, transaction.signedID, key, authority, context, &state)
         case .answer(let answer): try self.answer(answer, key, authority, context, &state)
         case .policy(let policy):
             try set(policy, transaction.id, key, authority, context, &state)
@@ -98,7 +100,7 @@ package enum ReleaseContract: LedgerContract {
         else { throw Refusal(.noReleasePolicy) }
         var entry = WireReleaseState()
         entry.member = authority.member.bytes.field
-        entry.person = authority.author.bytes.field
+        entry.person = authority.signerBytes.field
         entry.asked = ask
         entry.policy = policy
         entry.sinceMs = context.timeMs
@@ -119,7 +121,7 @@ package enum ReleaseContract: LedgerContract {
         var entry = try found(id, state)
         let author = authority.author
         // Whoever asked may take that back.
-        let isWithdrawn = !answer.approved && Identifier(entry.person) == author
+        let isWithdrawn = !answer.approved && entry.mayBeAsked(by: authority)
         guard isWithdrawn || Identifier(entry.asked.holder) == authority.member else {
             throw Refusal(.notCustodian)
         }
@@ -143,7 +145,7 @@ package enum ReleaseContract: LedgerContract {
             try agree(key, authority, context, &entry, &state)
         } else {
             // One "no" is enough.
-            entry.stamps.add(key, of: author, untilMs: context.timeMs, refusal: answer.reason)
+            entry.addStamp(key, of: authority, untilMs: context.timeMs, refusal: answer.reason)
             entry.standing = .refused
             entry.decidedMs = context.timeMs
         }
@@ -183,7 +185,7 @@ package enum ReleaseContract: LedgerContract {
         let author = authority.author
         let isAgain =
             entry.standing == .run && entry.stamps.contains { Identifier($0.person) == author }
-        entry.stamps.add(key, of: author, untilMs: context.timeMs, refusal: nil)
+        entry.addStamp(key, of: authority, untilMs: context.timeMs, refusal: nil)
         let policy = try SignaturePolicy(entry.policy.policy)
         guard try policy.standing(ballot(entry, state)) == .met else { return }
         entry.standing = .run
@@ -203,9 +205,11 @@ package enum ReleaseContract: LedgerContract {
         _ authority: Authority, _ approves: Bool, _ entry: WireReleaseState,
         _ context: BlockContext, _ state: StateOverlay
     ) throws -> Bool {
-        guard
-            let signer = try Authority.signer(authority.author, state, untilMs: context.timeMs)
-        else { throw Refusal(.unknownAuthor) }
+        let found =
+            try authority.isSealed
+            ? authority.signers.first : Authority.signer(authority.author, state)
+        guard var signer = found else { throw Refusal(.unknownAuthor) }
+        signer.untilMs = context.timeMs
         let ballot = try ballot(entry, state)
         let policy = try SignaturePolicy(entry.policy.policy)
         let use = policy.use(of: signer, approves: approves, ballot)
@@ -219,7 +223,10 @@ package enum ReleaseContract: LedgerContract {
         _ entry: WireReleaseState, _ state: StateOverlay
     ) throws -> SignaturePolicy.Ballot {
         guard let holder = Identifier(entry.asked.holder) else { throw Refusal(.malformed) }
-        return try SignaturePolicy.Ballot(entry.stamps, at: holder, sinceMs: entry.sinceMs, state)
+        var ballot = try SignaturePolicy.Ballot(
+            entry.stamps, at: holder, sinceMs: entry.sinceMs, state)
+        ballot.approved += entry.sealedApprovers(at: holder)
+        return ballot
     }
 }
 

@@ -80,7 +80,7 @@ extension ReleaseService {
         guard let id = signatures.withLock({ $0[terms + person.bytes + holder.bytes] }) else {
             return nil
         }
-        return try state.release(id).map { (id, $0) }
+        return try state.release(id).map { (id, try unsealed($0)) }
     }
 
     /// Whether enough people have approved access to a Patient, and are still entitled to.

@@ -9,7 +9,7 @@ extension ReleaseService: NoticeSource {
 
     package func entry(of transaction: UnverifiedTransaction) throws -> Digest? {
         switch (try Contracts.command(transaction.intent.command) as WireReleaseCommand).command {
-        case .ask: transaction.id
+        case .ask: transaction.signedID
         case .answer(let answer): Digest(answer.release)
         case .give(let give): Digest(give.release)
         case .policy: transaction.id

@@ -19,7 +19,8 @@ extension ReleaseService {
         let turn = await ReleaseService.turns.take(["\(id)"])
         defer { turn.end() }
         let person = request.caller.person
-        guard var entry = try state.release(id), Identifier(entry.person) == person else {
+        guard var entry = try state.release(id).map(unsealed), Identifier(entry.person) == person
+        else {
             throw NodeError(
                 .notFound, "you have no release request with this id",
                 hint: "`cairn release list` shows your requests")

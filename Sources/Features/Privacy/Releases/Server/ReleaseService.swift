@@ -95,7 +95,7 @@ package final class ReleaseService: Sendable {
     package func asked(
         _ id: Digest, _ entry: WireReleaseState, for person: Identifier
     ) async throws -> Asked? {
-        let entry = try withAnswersThatHold(entry)
+        let entry = try withAnswersThatHold(unsealed(entry))
         if entry.isAccessRequest { return try await askedForAccess(id, entry, for: person) }
         let terms = try terms(entry)
         // Anybody can put questions on the ledger without end. Nobody is bothered with those that
@@ -147,6 +147,8 @@ package final class ReleaseService: Sendable {
         guard [.pending, .run].contains(entry.standing), entry.givenMs == 0 else { return entry }
         var entry = entry
         entry.stamps = try entry.stamps.filter { stamp in
+            // Only another member can tell whether the key of its patient holds.
+            guard Identifier(stamp.person) != nil else { return true }
             guard let key = Digest(stamp.key) else { return false }
             return try people.holder(ofKey: key) != nil
         }
@@ -183,11 +185,16 @@ package final class ReleaseService: Sendable {
     func requireAsked(_ intent: Intent) async throws {
         guard intent.contract == Contracts.Name.release.rawValue else { return }
         let command = try Wire.command(WireReleaseCommand.self, from: intent.command)
-        // What the ledger does not know, or another member has, is the contract's matter.
+        // What the ledger does not know is the contract's matter.
         guard case .answer(let answer) = command.command, let id = Digest(answer.release),
-            let entry = try state.release(id), Identifier(entry.asked.holder) == member
+            let stored = try state.release(id)
         else { return }
+        let entry = try unsealed(stored)
         if !answer.approved, Identifier(entry.person) == intent.author { return }
+        // So is what another member has, unless the ledger cannot tell who may withdraw it.
+        guard Identifier(entry.asked.holder) == member || entry.person != stored.person else {
+            return
+        }
         let file: AskedFile? =
             entry.isAccessRequest
             ? try await patient(answering: id, entry, intent.author)
@@ -291,15 +298,20 @@ package final class ReleaseService: Sendable {
     /// What is kept of a release; `nil` where another node was asked, and where it is not of who
     /// asks: the ledger takes any terms, also those of what a patient said.
     func terms(_ entry: WireReleaseState) throws -> WireReleaseTerms? {
+        try kept(for: entry).flatMap { $0.person == Identifier(entry.person) ? $0.terms : nil }
+    }
+
+    /// The terms that a request names, and for whom they were prepared.
+    func kept(for entry: WireReleaseState) throws -> (terms: WireReleaseTerms, person: Identifier)?
+    {
         guard Identifier(entry.asked.holder) == member, let digest = Digest(entry.asked.terms),
             let kept = try records.vault.keystore.terms(digest)?.terms,
             let terms = try? Wire.decode(
                 WireReleaseTerms.self, from: [UInt8](kept.terms), what: "terms",
                 limitBytes: WireLimit.intentBytes),
-            let card = try? SealingCard(bytes: [UInt8](terms.card), path: "card"),
-            card.person == Identifier(entry.person)
+            let card = try? SealingCard(bytes: [UInt8](terms.card), path: "card")
         else { return nil }
-        return terms
+        return (terms, card.person)
     }
 
     /// A record, and the version of it that somebody asked for.
@@ -332,7 +344,7 @@ package final class ReleaseService: Sendable {
         noteSignature(id, entry)
         // Unreadable terms must not stop the node: a replica may get a rotated key only later.
         guard !entry.hasNext, !entry.isAccessRequest,
-            FailureLog.attempt("reading a release's terms", { try terms(entry) }) != nil,
+            FailureLog.attempt("reading a release's terms", { try terms(withAsker(entry)) }) != nil,
             access.shares.isFirst(id, under: entry.asked.terms)
         else { return }
         let isOpen = [.pending, .run].contains(entry.standing) && entry.givenMs == 0

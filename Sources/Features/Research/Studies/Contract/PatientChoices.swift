@@ -76,7 +76,7 @@ package enum PatientChoices {
             entry.person = command.recorder
         } else {
             try authority.requireAuthor(isAnyOf: [.patient, .guardian])
-            entry.person = authority.author.bytes.field
+            entry.person = authority.signerBytes.field
         }
         return (tokens, entry)
     }

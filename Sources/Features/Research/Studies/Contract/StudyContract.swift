@@ -48,6 +48,16 @@ package enum StudyContract: LedgerContract {
             }
     }
 
+    package static func patientRoles(
+        for command: [UInt8], at member: Identifier, _ state: StateOverlay
+    ) -> [Role] {
+        switch WireStudyCommand(command: command)?.command {
+        case .choose(let choices), .enrol(let choices):
+            choices.recorder.isEmpty ? [.patient, .guardian] : []
+        default: []
+        }
+    }
+
     package static func apply(
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
         state: inout StateOverlay
