@@ -42,6 +42,8 @@ extension JSONView {
                         return value.elements.map { $0.only("reference") }
                     }
                 }
+            case "patient" where value.identifiers.contains(where: { $0.person != nil }):
+                value.changing { $0 == "identifier" ? nil : $1 }
             // These identify a service.
             case "prescription": value.only("reference", "identifier")
             case "procedure": value.elements.map { $0.only("sequence", "date") }
