@@ -8,6 +8,8 @@ package import RecordStore
 package struct RouteContext: Sendable {
     package let handlers: Handlers
     package let call: Call
+    /// Whether its readers are `RecordReader.forRound`.
+    package var isForRound = false
 
     package init(_ handlers: Handlers, _ call: Call) {
         self.handlers = handlers
@@ -52,7 +54,12 @@ extension RouteHandler {
     /// Throws on an open route, if the request is not authenticated.
     package var caller: Caller { get throws { try call.requireCaller() } }
     /// The caller's view of the records: it applies the access decision and writes audit events.
-    package var reader: RecordReader { get throws { try handlers.reader(call) } }
+    package var reader: RecordReader {
+        get throws {
+            let reader = try handlers.reader(call)
+            return context.isForRound ? reader.forRound() : reader
+        }
+    }
     /// The query's parameters.
     package var parameters: FHIRParameters { get throws { FHIRParameters(try call.parameters()) } }
 

@@ -200,7 +200,14 @@ package final class AccessControl: Sendable {
         }
         // A file's patient is that of the records that reference it.
         question.isAboutNobody = data.subject == nil && data.type != "Binary"
-        let decision = Access.decide(question, at: environment, under: rules, steps: steps)
+        var decision = Access.decide(question, at: environment, under: rules, steps: steps)
+        if decision.step == .share, environment.needsRelationship, !question.isTreating,
+            data.subject != nil
+        {
+            // What was shared with all staff for treatment is for those who treat the patient here.
+            let others = rules.filter { !$0.isTreatmentShare(with: member) }
+            decision = Access.decide(question, at: environment, under: others, steps: steps)
+        }
         guard decision.missing.contains(.relationship),
             let widened = try self.rules(rules, ifTreating: data, caller, at: environment)
         else { return decision }
@@ -259,14 +266,22 @@ package final class AccessControl: Sendable {
                 ?? treatments.source(
                     of: subject, by: caller, isNamed: isNamed, nowMs: clock(),
                     afterMs: try read().afterMs)
-                ?? waitingWork.basis(
-                    for: subject, caller.person, holding: caller.roles, isNamed: isNamed,
-                    nowMs: clock())
+                ?? (isNamed
+                    ? nil
+                    : waitingWork.basis(
+                        for: subject, caller.person, holding: caller.roles, nowMs: clock()))
         else { return nil }
         var provision = AccessRule.Provision(.people([caller.person]))
         // Classes that the member restricts were refused in an earlier step.
         provision.sensitivity = .all
         return AccessRule(.relationship, source: source, provision)
+    }
+}
+
+extension AccessRule {
+    fileprivate func isTreatmentShare(with member: Identifier) -> Bool {
+        kind == .share && provision.whom == .staff(of: member)
+            && provision.purposes.contains(.treat)
     }
 }
 

@@ -9,6 +9,12 @@ package enum OpeningReason: String, CaseIterable, Codable, Sendable {
     case care, prescribing, cover, advice
     case followUp = "follow-up"
     case enquiry, review
+    /// Stated by the node: the clinician joined the team by their own entry, or saw the patient on
+    /// a recall list.
+    case joined, recall
+
+    /// Those that a clinician can give.
+    package static let choices = allCases.filter { $0 != .joined && $0 != .recall }
 
     /// The basis of each audit event for a read that was made for this reason.
     package var basis: Digest { .sha256(Array("cairn chart opening \(rawValue)".utf8)) }
@@ -35,6 +41,21 @@ final class ChartOpenings: Sendable {
     private static let lastsMs = Duration.hours(12).ms
 
     private let open = Mutex<[Key: (reason: OpeningReason, untilMs: UInt64)]>([:])
+    /// When people joined a team by their own entry, for as long as the officer's threshold counts.
+    private let joinings = Mutex<[Key: UInt64]>([:])
+
+    func noteJoining(_ subject: Identifier, by person: Identifier, nowMs: UInt64) {
+        joinings.withLock { joined in
+            joined = joined.filter { $0.value + Duration.days(1).ms > nowMs }
+            let key = Key(person: person, subject: subject)
+            joined[key] = joined[key] ?? nowMs
+        }
+    }
+
+    func joinedMs(_ subject: Identifier, by person: Identifier, nowMs: UInt64) -> UInt64? {
+        joinings.withLock { $0[Key(person: person, subject: subject)] }
+            .flatMap { $0 + Duration.days(1).ms > nowMs ? $0 : nil }
+    }
 
     func add(_ reason: OpeningReason, for subject: Identifier, by person: Identifier, nowMs: UInt64)
     {

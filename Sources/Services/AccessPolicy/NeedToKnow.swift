@@ -1,3 +1,4 @@
+import AccessAudit
 import CivilTime
 import Contracts
 import LedgerCore
@@ -47,7 +48,15 @@ struct NeedToKnow {
             try visits.contains(where: \.isStay)
             && reader.access.treatment(of: patient, by: reader.caller) != nil
         return try isOfVisit(among: visits, isOnWard: isOnWard)
-            || isCurrentMedication(isOnWard: isOnWard)
+            || isOnWard && isAuthor && data.type == "MedicationAdministration"
+            || isCurrentMedication(isOnWard: isOnWard && givesDoses())
+    }
+
+    /// Without ward assignments every nurse treats every inpatient, so those who are not named see
+    /// her medicines only on the round, or in an application that was launched for her.
+    private func givesDoses() throws -> Bool {
+        try reader.isForRound || reader.request.only == patient || !reader.environment.needsNaming
+            || reader.access.treatment(of: patient, by: reader.caller, isNamed: true) != nil
     }
 
     /// A result may have classes that its order lacks: the requester must see whatever it shows.

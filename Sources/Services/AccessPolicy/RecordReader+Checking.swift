@@ -16,6 +16,9 @@ package enum AlertMark {
 
 /// What the safety check needs of access control.
 extension RecordReader {
+    /// Whether any record may be hidden from the caller.
+    package var hidesRecords: Bool { !seesAll }
+
     /// A copy that also reads what this member's policy keeps from the caller; `nil` if it keeps
     /// nothing. What it reads MUST NOT be shown or named to the caller.
     package var beyondRestrictions: RecordReader? {

@@ -21,11 +21,12 @@ extension RecordReader {
     /// A copy for a search by name or number, in which a clinician finds the chart to open.
     package func forFinding() -> RecordReader { mayOpenCharts ? forRegistration() : self }
 
-    /// What a reason would open of a local Patient's chart, whatever it has; `nil` for nothing.
+    /// What a reason would open of a Patient's chart, whatever a local one has; `nil` for nothing.
     package func closure(of patient: VersionRow) throws -> Closure? {
         guard mayOpenCharts, let data = try records.index.found(record: patient.record)?.data,
-            data.share == nil, let subject = data.subject, !request.own.contains(subject)
+            let subject = data.subject, !request.own.contains(subject)
         else { return nil }
+        guard data.share == nil else { return try awaitsTeam(copiesOf: subject) ? .whole : nil }
         let subjects = try [subject] + mergedSubjects(with: data)
         func treats(isNamed: Bool) throws -> Bool {
             try subjects.contains {
@@ -33,6 +34,17 @@ extension RecordReader {
             }
         }
         return try treats(isNamed: true) ? nil : treats(isNamed: false) ? .sensitive : .whole
+    }
+
+    /// Whether another member has shared records that the caller would read if they treated her.
+    private func awaitsTeam(copiesOf subject: Identifier) throws -> Bool {
+        guard
+            try access.subjects(ofPersonWith: subject)
+                .allSatisfy({ try access.treatment(of: $0, by: caller) == nil })
+        else { return false }
+        return try records.index.found(ofSubject: subject).contains {
+            try $0.data.share != nil && judge($0, .read).decision.missing.contains(.relationship)
+        }
     }
 
     /// A copy for a page about one patient, which knows whether the caller is named in her care.
@@ -52,9 +64,16 @@ extension RecordReader {
 
     /// Opens the rest of a chart to a doctor who checks a medicine against it, since a pregnancy or
     /// an HIV medicine must not be missed. The prescription would name them in any case.
-    package func openForPrescribing(_ patient: VersionRow) throws {
-        guard caller.roles.contains(.practitioner), try closure(of: patient) != nil else { return }
-        try openChart(ofPatient: patient.fhirID, because: .prescribing)
+    ///
+    /// - Returns: whether the chart is open to the caller for that reason.
+    package func openForPrescribing(_ patient: VersionRow) throws -> Bool {
+        guard caller.roles.contains(.practitioner) else { return false }
+        if try closure(of: patient) != nil {
+            try openChart(ofPatient: patient.fhirID, because: .prescribing)
+        }
+        return try records.index.subject(of: patient.record).flatMap {
+            access.openings.reason(for: $0, by: caller.person, nowMs: access.clock())
+        } == .prescribing
     }
 
     /// Whether the caller can read a Patient only after giving a reason.
@@ -69,6 +88,10 @@ extension RecordReader {
     ///
     /// - Throws: `NodeError.notFound` if the Patient is absent or hidden from the caller.
     package func openChart(ofPatient id: String, because reason: OpeningReason) throws {
+        guard OpeningReason.choices.contains(reason) else {
+            let choices = OpeningReason.choices.map(\.rawValue).joined(separator: ", ")
+            throw NodeError(.badRequest, "the reason must be one of \(choices)")
+        }
         guard mayOpenCharts else {
             _ = try require(.read, type: "Patient", id: id)
             return

@@ -31,10 +31,24 @@ extension RecordReader {
     }
 
     /// A copy for recall lists, which are about the patients whom nobody has seen lately. It reads
-    /// no further sensitive records.
+    /// no further sensitive records. Each patient who is shown MUST go to `noteRecalled`.
     package func forRecalls() -> RecordReader {
         var reader = self
         reader.recalls = true
+        return reader
+    }
+
+    /// A copy for the medication round, which lists all that an inpatient is to be given.
+    package func forRound() -> RecordReader {
+        var reader = self
+        reader.isForRound = true
+        return reader
+    }
+
+    /// A copy for the pharmacy's pages, where a recall or a correction must find any dispense.
+    package func forCounter() -> RecordReader {
+        var reader = self
+        reader.isForCounter = caller.roles.contains(.pharmacist) && request.caller.scope == nil
         return reader
     }
 
@@ -71,14 +85,29 @@ extension RecordReader {
         "DetectedIssue", "MedicationDispense", "MedicationRequest", "MedicationStatement",
     ]
 
-    /// Whether a record belongs to work that goes on long after a visit: billing, recalls and the
-    /// intake queue.
+    /// Whether a record belongs to work that goes on long after a visit: billing, recalls, the
+    /// pharmacy's counter and the intake queue.
     private func isOfWork(_ data: AccessedData) -> Bool {
         if isForQueue, ["Patient", "Task"].contains(data.type) { return true }
+        if isForCounter, data.type == "MedicationDispense" { return true }
         guard data.sensitivity.isEmpty, request.caller.scope == nil else { return false }
         let isBilling = data.type == "Coverage" || RoleLimits.billing.contains(data.type)
         return recalls || environment.unlimitedTypes.contains(data.type)
             || isBilling && caller.roles.contains(.registrationClerk)
+    }
+
+    /// Whether a record waits for the caller, or is a result in a report that does.
+    private func isWaiting(_ data: AccessedData) throws -> Bool {
+        guard let subject = data.subject else { return false }
+        let waiting = access.waitingWork.records(
+            of: subject, for: caller.person, holding: caller.roles, nowMs: access.clock())
+        if waiting.contains(data.record) { return true }
+        guard data.type == "Observation" else { return false }
+        return try waiting.flatMap { record in
+            try ["result", "has-member"].flatMap { try records.index.references($0, of: record) }
+        }.contains {
+            try records.index.current(type: $0.type, fhirID: $0.id)?.record == data.record
+        }
     }
 
     /// The member's policy as it applies to the caller's work with a record.
@@ -90,6 +119,9 @@ extension RecordReader {
         if Self.safetyTypes.contains(data.type) || deskTypes.contains(data.type)
             || caller.roles.contains(.pharmacist) && Self.pharmacyTypes.contains(data.type)
         {
+            environment.needsNaming = false
+        }
+        if environment.needsNaming, !data.sensitivity.isEmpty, try isWaiting(data) {
             environment.needsNaming = false
         }
         if isOfWork(data) { environment.needsRelationship = false }

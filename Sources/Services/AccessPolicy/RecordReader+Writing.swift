@@ -52,7 +52,8 @@ extension RecordReader: WriteAuthorizer {
     /// Whether the author of a write may know of a record that it refers to. For an application,
     /// the user's access counts even with a write-only token, except outside the launch patient.
     package func knows(_ found: FoundRecord) throws -> Bool {
-        var person = self
+        // A dose refers to its prescription.
+        var person = forRound()
         if request.caller.scope?.patient == nil || found.data.subject == request.only {
             person.steps.removeAll { $0 == .scope }
             person.isApplication = false

@@ -54,6 +54,10 @@ package struct RecordReader: Sendable {
     var registers = false
     /// Whether all patients' ordinary records are readable without one, for recall lists.
     var recalls = false
+    /// Whether it serves the medication round, which needs an inpatient's sensitive prescriptions.
+    var isForRound = false
+    /// Whether a pharmacist reads all of this member's dispenses.
+    var isForCounter = false
     /// Whether the caller is known to be named in the care of the one patient whom it is used for.
     var isNamedInCare = false
     /// The decision steps that apply to the caller.
@@ -67,6 +71,7 @@ package struct RecordReader: Sendable {
     /// Cache of Medications; set if their names are to be inserted into prescriptions.
     private(set) var medicines: KnownMedicines?
     let linkCache = LinkCache()
+    let joinings = PlannedJoinings()
 
     /// A copy for responses that share one memory budget.
     package func together() -> RecordReader {

@@ -18,14 +18,14 @@ package final class WaitingWork: Sendable {
         }
 
         fileprivate let subject: Identifier?
-        fileprivate let isSensitive: Bool
+        fileprivate let records: [Identifier]
         fileprivate let recipient: Recipient
         fileprivate let fromMs: UInt64
 
-        /// - Parameter records: what waits. If one is sensitive, the recipient counts as named.
+        /// - Parameter records: what waits. Of sensitive records, the recipient reads only these.
         package init(_ records: [FoundRecord], for recipient: Recipient, fromMs: UInt64 = 0) {
             subject = records.first?.data.subject
-            isSensitive = records.contains { !$0.data.sensitivity.isEmpty }
+            self.records = records.map(\.row.record)
             self.recipient = recipient
             self.fromMs = fromMs
         }
@@ -53,17 +53,21 @@ package final class WaitingWork: Sendable {
 
     /// The basis on which a person treats a patient; `nil` if nothing waits for them.
     func basis(
-        for subject: Identifier, _ person: Identifier, holding roles: [Role], isNamed: Bool,
-        nowMs: UInt64
+        for subject: Identifier, _ person: Identifier, holding roles: [Role], nowMs: UInt64
     ) -> Digest? {
-        let waiting = items.withLock { $0.values.flatMap { $0[subject] ?? [] } }
-        let isWanted = waiting.contains { item in
-            guard item.fromMs <= nowMs, item.isSensitive || !isNamed else { return false }
+        records(of: subject, for: person, holding: roles, nowMs: nowMs).isEmpty ? nil : Self.basis
+    }
+
+    /// Those of a patient's records that wait for a person.
+    func records(
+        of subject: Identifier, for person: Identifier, holding roles: [Role], nowMs: UInt64
+    ) -> [Identifier] {
+        items.withLock { $0.values.flatMap { $0[subject] ?? [] } }.filter { item in
+            guard item.fromMs <= nowMs else { return false }
             return switch item.recipient {
             case .person(let named): named == person
             case .holders(let wanted): !wanted.isDisjoint(with: roles)
             }
-        }
-        return isWanted ? Self.basis : nil
+        }.flatMap(\.records)
     }
 }

@@ -46,14 +46,14 @@ extension LedgerState {
     }
 
     /// What a member demands of its own staff. Until it has chosen, they see the patients whom they
-    /// treat, unless it is of a kind that treats none itself, such as a laboratory.
+    /// treat, unless it is of a kind that has none, such as an insurer.
     package func accessPolicy(of member: Identifier) throws -> WireAccessPolicy {
         let chosen = try value(.accessPolicy(of: member), as: WireAccessPolicy.self)
         var policy = chosen ?? WireAccessPolicy()
         // The oldest ledgers have no way to choose until their contracts are activated.
         if chosen == nil, try ContractVersions.isActive(Contracts.Name.basis.rawValue, 1, overlay) {
             let kind = try overlay.kind(of: member) ?? .unspecified
-            policy.needsRelationship = kind.treatsPatients || kind == .unspecified
+            policy.needsRelationship = kind.hasPatients
         }
         // Spelled out, since a policy that is changed to all zeros would leave no entry.
         if policy.readers.isEmpty { policy.readers = "name" }

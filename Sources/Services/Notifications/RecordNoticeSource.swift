@@ -1,6 +1,9 @@
+import AccessAudit
 package import AccessPolicy
 package import FeatureKit
+import Identity
 package import LedgerCore
+import LedgerRuntime
 import NodeSupport
 
 /// A service whose notices follow from records, of which the ledger says nothing: a result that
@@ -27,6 +30,21 @@ extension RecordNoticeSource {
 package protocol UrgentNoticeSource: RecordNoticeSource {
     /// What concerns the reader's caller now, by the id of its record.
     func noticesByRecord(for reader: RecordReader) async throws -> [Identifier: Notice]
+}
+
+extension RecordReader {
+    /// Whether the caller is told what a privacy officer must know. The administrators stand in
+    /// where the member has no officer, or only the person whom a notice is about.
+    package func getsOfficersNotices(about person: Identifier? = nil) throws -> Bool {
+        let caller = request.caller
+        guard caller.member == access.member, caller.person != person else { return false }
+        guard !caller.holds(.privacyOfficer) else { return true }
+        return try caller.holds(.administrator)
+            && !PeopleDirectory(state: access.state).staff(and: []).contains {
+                $0.member == caller.member && $0.knownRoles.contains(.privacyOfficer)
+                    && $0.id != person
+            }
+    }
 }
 
 extension AccessControl {

@@ -41,7 +41,7 @@ enum PrescriptionAPI {
                 : [
                     report.recognised ? "read as \(reading)" : "the medicine was not recognised",
                     "formulary: \(report.source)", report.scope,
-                ]
+                ] + [report.note].compactMap(\.self)
             recognised = report.recognised
             alerts =
                 withNotes

@@ -11,7 +11,7 @@ package enum AuditReportsFeature: NodeFeature, NoticeKindProvider, StoreOwner {
     ]
 
     package static let stores = [AccessLimits.declaration]
-    package static let noticeKinds: [Notice.Kind] = [.suspension, .wideReading]
+    package static let noticeKinds: [Notice.Kind] = [.suspension, .wideReading, .recallList]
 
     package static func open(_ context: NodeContext) throws {
         context.services.add(

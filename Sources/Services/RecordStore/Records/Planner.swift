@@ -305,6 +305,7 @@ package struct Planner {
                 to: isCreation ? .create : .update, write.sidecar.type,
                 about: write.sidecar.patient)
             try request.reader?.requireLinks(of: write, served)
+            try request.reader?.willStore(write, served)
             try label(&write, served, before: before)
         }
         guard let before else { return }

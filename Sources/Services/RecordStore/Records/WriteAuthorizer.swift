@@ -39,6 +39,11 @@ package protocol WriteAuthorizer: Sendable {
     /// Refuses an author whose access is suspended.
     func requireNotSuspended(_ author: Identifier) throws
 
+    /// Notes a write that may put its author on a patient's treating team.
+    func willStore(_ write: PlannedWrite, _ resource: JSONView) throws
+    /// Audits those of the committed versions that did.
+    func didStore(_ rows: [VersionRow])
+
     /// Checks versions that were just committed; gives the warnings by record.
     func check(written rows: [VersionRow]) async -> [Identifier: [WriteWarning]]
 

@@ -20,9 +20,10 @@ extension WriteRequest {
     /// Checks what was just committed, and adds the warnings. Single writes and bundles both end
     /// here, so no interface can store a prescription unchecked.
     func checked(_ outcomes: [WriteOutcome]) async -> [WriteOutcome] {
+        let rows = outcomes.filter { $0.effect != .unchanged }.compactMap(\.row)
+        reader?.didStore(rows)
         guard let reader, !isReviewed else { return outcomes }
-        let warnings = await reader.check(
-            written: outcomes.lazy.filter { $0.effect != .unchanged }.compactMap(\.row))
+        let warnings = await reader.check(written: rows)
         guard !warnings.isEmpty else { return outcomes }
         return outcomes.map { outcome in
             var outcome = outcome

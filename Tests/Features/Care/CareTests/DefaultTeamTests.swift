@@ -24,6 +24,16 @@ import Testing
         try await site.put("Condition", "secret-\(id)", subject(id) + Self.hiv)
     }
 
+    private func named(_ person: TestPerson) -> String {
+        #"{"identifier":{"system":"urn:cairn:person","value":"\#(person.id)"}}"#
+    }
+
+    private func create(_ type: String, _ elements: String, as person: TestPerson) async throws {
+        let answer = try await person.post(
+            "/fhir/\(type)", json: #"{"resourceType":"\#(type)"\#(elements)}"#)
+        try #require(answer.status == 201, "\(answer.text)")
+    }
+
     private func open(_ id: String, as person: TestPerson) async throws -> Int {
         try await person.post(
             "/api/v1/chart-openings", json: #"{"patient":"\#(id)","reason":"cover"}"#
@@ -119,6 +129,68 @@ import Testing
         }
     }
 
+    /// Each patient is taken on in a random way. Only the entries after which nobody records any
+    /// care count towards the officer's notice, which three sensitive charts raise.
+    @Test func joiningATeamByOnesOwnEntryIsAnOpening() async throws {
+        var random = SeededGenerator(announcing: #function)
+        try await withDefaults { net in
+            let site = net[0]
+            let doctor = try await site.enrol(.practitioner)
+            let patients = ["a", "b", "c", "d", "e"].shuffled(using: &random)
+            for id in patients { try await register(id, at: site) }
+            try await net.pass(days: 2)
+            let visit =
+                #","status":"in-progress","class":{"code":"AMB"},"#
+                + #""participant":[{"individual":\#(named(doctor))}]"#
+            let entries = [
+                ("Encounter", visit),
+                ("CareTeam", #","status":"active","participant":[{"member":\#(named(doctor))}]"#),
+                (
+                    "ServiceRequest",
+                    #","status":"active","intent":"order","requester":\#(named(doctor))"#
+                ),
+            ]
+            for (step, id) in patients.enumerated() {
+                if step == 0 {
+                    try await site.put("Encounter", "e", subject(id) + visit)
+                }
+                let (type, elements) = entries[Int.random(in: 0..<3, using: &random)]
+                try await create(type, subject(id) + elements, as: doctor)
+                if step == 1 {
+                    try await create("Condition", subject(id) + Self.asthma, as: doctor)
+                }
+                #expect(try await doctor.get("/fhir/Condition/secret-\(id)").status == 200)
+                let log = try await site.administrator.get("/patients/\(id)/access")
+                #expect(log.shows("by their own entry") == (step > 0), "step \(step)")
+                let inbox = try await site.administrator.get("/inbox")
+                #expect(inbox.shows("whom they do not treat") == (step == 4), "step \(step)")
+            }
+            #expect(try await site.administrator.get("/access-report").shows("by their own entry"))
+            let claimed = try await doctor.post(
+                "/api/v1/chart-openings", json: #"{"patient":"a","reason":"recall"}"#)
+            #expect(claimed.status == 400)
+        }
+    }
+
+    @Test func aShareThatStaffSendServesTheReceiversTeam() async throws {
+        try await TestNetwork.$hasDefaultPolicy.withValue(true) {
+            try await TestNetwork.with(["Clinic", "Hospital"]) { net in
+                let nurse = try await net[1].enrol(.nurse)
+                try await register("a", at: net[0])
+                _ = try await net[0].share(patient: "a", with: net[1])
+                // The only doctor treats everybody.
+                try await net.eventually("the copy arrives") {
+                    try await net[1].administrator.find("Condition").count == 1
+                }
+                #expect(try await nurse.find("Condition").isEmpty)
+                let copy = try await net[1].administrator.id(of: "Patient")
+                #expect(try await nurse.get("/patients/\(copy)").shows("Open the chart with"))
+                #expect(try await open(copy, as: nurse) == 200)
+                #expect(try await nurse.find("Condition").count == 1)
+            }
+        }
+    }
+
     @Test func aSoleDoctorAnAuthorAndAGeneralPractitionerKeepTheirReach() async throws {
         try await withDefaults { net in
             let site = net[0]
@@ -157,7 +229,13 @@ import Testing
                     + #""code":{"coding":[{"system":"http://loinc.org","code":"2823-3"}]},"#
                     + #""valueQuantity":{"value":7.1,"unit":"mmol/L","code":"mmol/L","#
                     + #""system":"http://unitsofmeasure.org"}"#)
+            try await site.put(
+                "Observation", "secret",
+                subject("a") + #","status":"final","code":{"text":"HIV viral load"},"#
+                    + #""valueString":"High","interpretation":[{"coding":[{"code":"HH","system":"#
+                    + #""http://terminology.hl7.org/CodeSystem/v3-ObservationInterpretation"}]}]"#)
             #expect(try await doctor.get("/home").shows("/results/Observation/potassium"))
+            #expect(try await doctor.get("/fhir/Observation/secret").status == 200)
             #expect(try await doctor.get("/results/Observation/potassium").shows("Reeda", "7.1"))
             #expect(try await doctor.find("Condition").compactMap { $0.at("id") } == ["plain-a"])
             #expect(
@@ -174,6 +252,8 @@ import Testing
                     ])
                 #expect(try await nurse.get(list).shows("Reedb") == isListed)
             }
+            #expect(try await site.administrator.get("/inbox").shows("opened a recall list"))
+            #expect(try await site.administrator.get("/patients/b/access").shows("a recall list"))
         }
     }
 
@@ -189,9 +269,37 @@ import Testing
                 subject("a") + #","status":"active","intent":"order","#
                     + #""medicationCodeableConcept":{"text":"Atazanavir 300 mg capsule"}"#)
             #expect(try await doctor.find("MedicationRequest").isEmpty)
+            try await site.put(
+                "Condition", "p",
+                subject("a") + #","code":{"text":"Pregnancy"},"meta":{"security":[{"code":"SEX","#
+                    + #""system":"http://terminology.hl7.org/CodeSystem/v3-ActCode"}]}"#)
+
+            // Neither an application nor a pharmacist can open the chart by checking a medicine.
+            let application = try await doctor.application("prescriber", scope: "user/*.cruds")
+            let pharmacist = try await site.enrol(.pharmacist)
+            let reader = try #require(try site.node.access.listener(doctor.id, .treat))
+            for id in ["simvastatin", "isotretinoin"] {
+                let order =
+                    #"{"resourceType":"MedicationRequest","id":"\#(id)","status":"active","#
+                    + #""intent":"order","medicationCodeableConcept":{"text":"\#(id) 20 mg"},"#
+                    + #""dispenseRequest":{"quantity":{"value":28}}\#(subject("a"))}"#
+                let written = try await application.send(
+                    "PUT", "/fhir/MedicationRequest/\(id)", body: Array(order.utf8),
+                    type: "application/fhir+json")
+                #expect(written.status == 201 && !written.shows("tazanavir"), "\(written.text)")
+                // This registers a prescription that has no open alert.
+                let status = try await pharmacist.post(
+                    "/api/v1/prescriptions/status", json: #"{"prescription":"\#(id)"}"#)
+                #expect(status.status == 200 && !status.shows("Pregnancy"), "\(status.text)")
+                let row = try #require(
+                    try reader.records.index.current(type: "MedicationRequest", fhirID: id))
+                #expect(try await reader.waits(among: [row]) == [row.record: .override], "\(id)")
+            }
+
             let check = try await doctor.post(
                 "/api/v1/prescriptions/check",
-                json: #"{"patient":"a","medicine":"simvastatin 40 mg tablet"}"#)
+                json: #"{"patient":"a","medicine":"simvastatin 40 mg tablet","notes":true}"#)
+            #expect(check.shows("opened the whole chart"))
             #expect(check.shows("severe") && !check.shows("Restricted records"), "\(check.text)")
             #expect(try await site.administrator.get("/access-report").shows("Checking a medicine"))
         }

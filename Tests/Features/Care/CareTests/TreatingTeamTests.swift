@@ -86,6 +86,12 @@ import Testing
             let round = try await nurse.get("/care/round")
             #expect(round.shows("Dolutegravir") && !round.shows("may not"), "\(round.text)")
             #expect(try await nurse.find("MedicationAdministration").count == 1)
+            // It has a class that the stay lacks, and only the round needs it.
+            try await clinic.site.put("MedicationRequest", "n", order("Methadone", requester))
+            #expect(try await nurse.get("/care/round").shows("Methadone"))
+            #expect(
+                try await nurse.get("/fhir/MedicationRequest/n").status
+                    == (isTreatingOnly ? 404 : 200))
             #expect(try await nurse.find("Condition").isEmpty)
         }
     }

@@ -29,6 +29,8 @@ import Testing
             try await nurse.wait(try #require(made.location) + "/$events", for: "Condition/c")
             #expect(try await officer.get("/receivers").shows("Condition of any patient", "Awaits"))
             #expect(receiver.requests.isEmpty)
+            #expect(try await officer.get("/inbox").shows("A subscription needs"))
+            #expect(try await !nurse.get("/inbox").shows("A subscription needs"))
             let listed = try JSONDocument(parsing: try await officer.get("/api/v1/receivers").bytes)
             let waiting = listed.root.items("receivers").first { $0.at("status") == "waiting" }
             let path = "/api/v1/receivers/\(try #require(waiting?.at("id")))"
@@ -36,6 +38,7 @@ import Testing
             #expect(try await officer.send("POST", path + "/stop").shows("stopped"))
             #expect(receiver.requests.isEmpty)
             #expect(try await officer.send("POST", path + "/approve").shows("active"))
+            #expect(try await !officer.get("/inbox").shows("A subscription needs"))
             try await net.eventually("it is sent") { !receiver.requests.isEmpty }
             try await officer.set(receiver: "127.0.0.1", to: "stopped")
             #expect(

@@ -59,8 +59,8 @@ final class Conversations: Sendable {
         let unlabelled = try judge()
         if !isFamily { data.sensitivity = conversation.filing.sensitivity }
         var decision = try judge()
-        // A site's restriction must not hide a patient's request for help from the doctors.
-        if decision.step == .restriction,
+        // A site's policy must not hide a patient's request for help from the doctors.
+        if decision.step == .restriction || decision.missing.contains(.relationship),
             conversation.isWaiting && caller.holds(.practitioner)
                 || conversation.messages.contains(where: { $0.person == caller.person })
         {
@@ -88,9 +88,11 @@ final class Conversations: Sendable {
         let caller = reader.request.caller
         guard !Self.clinicians.isDisjoint(with: caller.roles) else { return [] }
         let waiting = try await store.all(withKey: Conversation.waitingKey).map { entry in
-            let isOrdinary = entry.found.data.sensitivity.isEmpty
+            let refilled = try entry.value.prescription.flatMap(access.records.index.found(record:))
+            let records = [entry.found, refilled].compactMap(\.self)
+            let isOrdinary = records.allSatisfy(\.data.sensitivity.isEmpty)
             return WaitingWork.Item(
-                [entry.found], for: .holders(isOrdinary ? Self.clinicians : [.practitioner]))
+                records, for: .holders(isOrdinary ? Self.clinicians : [.practitioner]))
         }
         access.waitingWork.set(Conversation.kind, to: waiting)
         return try await all(Conversation.waitingKey, reader).filter {

@@ -57,13 +57,15 @@ package struct SafetyReport: Codable, Sendable {
     package var scope =
         "Only the formulary's rules and the records that you may read are used. "
         + "Excipients, low doses and whatever stands only in a note are never checked."
+    /// What the check did besides, in a sentence.
+    package var note: String?
 
     /// Whether one of the patient's records has only a code, which the formulary cannot read. Not
     /// encoded.
     package internal(set) var hasUnreadRecords = false
 
     private enum CodingKeys: CodingKey {
-        case recognised, alerts, notChecked, checkedAs, source, scope
+        case recognised, alerts, notChecked, checkedAs, source, scope, note
     }
 
     /// Whether going on needs a reason.
@@ -72,7 +74,7 @@ package struct SafetyReport: Codable, Sendable {
     /// The report for a terminal.
     package var lines: [String] {
         alerts.map { "\($0.severity.label): \($0.text)" } + notChecked.map { "Not checked: \($0)" }
-            + [summary, "Formulary: \(source)", scope]
+            + [summary, note, "Formulary: \(source)", scope].compactMap(\.self)
     }
 
     var summary: String {

@@ -30,6 +30,7 @@ extension HTML {
                 }
             }
             html.element("p", translated(report.summary))
+            if let note = report.note { html.element("p", translated(note)) }
             html.paragraph(
                 localized(
                     "Formulary: \(translatedTerm(report.source)). \(translated(report.scope))"),

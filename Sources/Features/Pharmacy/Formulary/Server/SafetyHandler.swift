@@ -52,7 +52,7 @@ package struct SafetyHandler: RouteHandler {
         _ medicine: ProposedMedicine, for patient: StoredVersion, except: Set<Identifier> = [],
         replacing former: Identifier? = nil, unsaved: [JSONView] = []
     ) async throws -> SafetyReport {
-        try reader.openForPrescribing(patient.row)
+        let hasOpened = try reader.openForPrescribing(patient.row)
         var check = try await check(patient)
         try await check.assume(unsaved)
         try await check.read(for: [medicine])
@@ -66,6 +66,10 @@ package struct SafetyHandler: RouteHandler {
         if !except.isEmpty { profile.stopped.removeAll { $0.reason.hasPrefix("Changed: ") } }
         profile.finished.removeAll { except.contains($0.entry.order ?? $0.entry.record) }
         var report = try SafetyCheck(medicine, profile, services).report(medicine: medicine)
+        if hasOpened {
+            report.note = translatable(
+                "This check opened the whole chart. The patient and the privacy officer see that.")
+        }
         if profile.allergies.isEmpty {
             report.skip("Allergies: the records that you may read say nothing. Ask the patient.")
         }

@@ -29,7 +29,7 @@ struct PrescriptionHandler: RouteHandler {
     init(context: RouteContext) throws {
         self.context = context
         caller = try context.caller
-        reader = try context.reader
+        reader = try context.reader.forCounter()
         pharmacy = context.services[Pharmacy.self]
     }
 

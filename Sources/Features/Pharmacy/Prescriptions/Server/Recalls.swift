@@ -43,13 +43,14 @@ struct Recalls: RecordNoticeSource {
         }
         // A dispense may have packs of several recalled lots.
         var seen = Set<Identifier>()
+        let scope = reader.forCounter().scope
         let here = try recalls.sorted { $0.atMs > $1.atMs }.flatMap { recall -> [Affected] in
             var query = DispenseRecord.query(
                 DispenseRecord.lotSystem, [Hex.encode(recall.lot)], limit: dispensesMax)
             query.clauses.append(
                 .token(parameter: "status", anyOf: [.anySystem(code: "completed")]))
             if !isPharmacist { query.clauses.append(.subject(anyOf: reader.request.own.sorted())) }
-            return try reader.records.index.rows(query, in: reader.scope).compactMap { found in
+            return try reader.records.index.rows(query, in: scope).compactMap { found in
                 let isOwn = reader.request.isOwn(found.data)
                 guard isOwn || DispenseRecord.fill(of: found.row.fhirID) != nil,
                     seen.insert(found.row.record).inserted

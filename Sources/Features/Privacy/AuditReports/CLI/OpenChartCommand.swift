@@ -7,7 +7,7 @@ struct OpenChartCommand: RouteCommand {
             Requires a clinical role. The patient and the privacy officer see the reason.
             """, examples: "41 --reason cover")
 
-    private static let reasons = OpeningReason.allCases.map(\.rawValue).joined(separator: ", ")
+    private static let reasons = OpeningReason.choices.map(\.rawValue).joined(separator: ", ")
 
     @Argument(help: "The patient's id.") var patient: String
     @Option(help: "One of \(Self.reasons).") var reason: String
@@ -21,7 +21,7 @@ struct OpenChartCommand: RouteCommand {
     }
 
     private func opening() throws -> ChartOpening {
-        guard let reason = OpeningReason(rawValue: reason) else {
+        guard let reason = OpeningReason.choices.first(where: { $0.rawValue == reason }) else {
             throw ValidationError("--reason must be one of \(Self.reasons)")
         }
         return ChartOpening(patient: patient, reason: reason)

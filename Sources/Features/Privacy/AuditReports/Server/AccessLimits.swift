@@ -71,6 +71,8 @@ final class AccessLimits: Sendable {
     /// A relationship may rest on no more than a reason that the reader gave.
     private static let watched = Set([AccessStep.ownCare, .relationship].map(\.rawValue))
     private static let counted = Set([AccessNote.Kind.opening, .export].map(\.rawValue))
+    /// Recalls are routine work, so the officer hears of each person's once a week.
+    private static let recallNoticeMs = Duration.days(7).ms
 
     private let access: AccessControl
     private let store: FeatureStore<Stored>
@@ -174,20 +176,32 @@ final class AccessLimits: Sendable {
     /// Interfaces and applications are not watched, nor reads that a consent, an order or waiting
     /// work explains.
     private func watch(_ event: WireAccessReceipt) throws {
+        let reason = OpeningReason(event)
         guard Self.watched.contains(event.rule), !WaitingWork.explains(event),
             Self.counted.contains(event.kind),
-            !event.hasTold, event.client.isEmpty, Digest(event.evidence) != .zero,
+            !event.hasTold, event.client.isEmpty || reason == .joined,
+            Digest(event.evidence) != .zero,
             let patient = Identifier(event.subject), let person = Identifier(event.person)
         else { return }
         let roles = event.roles.compactMap(Role.init(rawValue:))
         let isAlarm = try readings.count(
             event.records.compactMap { Identifier($0) }, of: patient, by: person,
-            treats: { try treats(person, $0, holding: roles) })
-        guard isAlarm else { return }
-        let nowMs = access.clock()
+            isJoining: reason == .joined, treats: { try treats(person, $0, holding: roles) })
+        let alarm = ReadingAlarm(person: "\(person)", atMs: access.clock())
+        if isAlarm { try raise(alarm) }
+        guard reason == .recall else { return }
+        let isTold = alarms.contains {
+            $0.isRecall == true && $0.person == alarm.person
+                && $0.atMs + Self.recallNoticeMs > alarm.atMs
+        }
+        guard !isTold else { return }
+        try raise(ReadingAlarm(person: alarm.person, atMs: alarm.atMs, isRecall: true))
+    }
+
+    private func raise(_ alarm: ReadingAlarm) throws {
         try update { stored in
-            let recent = stored.alarms?.filter { $0.atMs + Duration.days(31).ms > nowMs } ?? []
-            stored.alarms = recent + [ReadingAlarm(person: "\(person)", atMs: nowMs)]
+            let recent = stored.alarms?.filter { $0.atMs + Duration.days(31).ms > alarm.atMs } ?? []
+            stored.alarms = recent + [alarm]
         }
     }
 
@@ -220,6 +234,7 @@ final class AccessLimits: Sendable {
     private func treats(_ person: Identifier, _ patient: Identifier, holding roles: [Role]) throws
         -> Bool
     {
+        if try access.hasOnlyJoined(person, teamOf: patient) { return false }
         let index = access.records.index
         let nowMs = Int64(clamping: access.clock())
         func isTreated(_ subject: Identifier) throws -> Bool {

@@ -4,6 +4,8 @@ import CairnKit
 struct ReadingAlarm: Codable, Sendable {
     let person: String
     let atMs: UInt64
+    /// Set if it only says that they opened a recall list of such patients.
+    var isRecall: Bool?
 }
 
 /// Counts the patients whose clinical records each person reads by their role alone. Unlike a
@@ -33,9 +35,11 @@ final class ReadingTallies: Sendable {
 
     /// Counts a read; returns whether it raises the reader's alarm, which is once a day at most.
     ///
-    /// - Parameter treats: whether the reader treats a patient now.
+    /// - Parameters:
+    ///   - isJoining: the person put themselves on the team, which counts without a read.
+    ///   - treats: whether the reader treats a patient now.
     func count(
-        _ records: [Identifier], of patient: Identifier, by person: Identifier,
+        _ records: [Identifier], of patient: Identifier, by person: Identifier, isJoining: Bool,
         treats: (Identifier) throws -> Bool
     ) throws -> Bool {
         let (isSettled, isKnown) = change(person) {
@@ -51,7 +55,7 @@ final class ReadingTallies: Sendable {
         }
         let clinical = try records.compactMap { try access.records.index.found(record: $0) }
             .filter { SensitivityLabel.isClinical($0.row.type) }
-        guard !clinical.isEmpty else { return false }
+        guard isJoining || !clinical.isEmpty else { return false }
         let isSensitive = clinical.contains { !$0.data.sensitivity.isEmpty }
         let suspected: [Identifier] = change(person) { tally in
             tally.strangers[patient] = isSensitive || tally.strangers[patient] == true

@@ -137,6 +137,7 @@ struct RecallPage: CareHandler {
             else { continue }
             let tests = try reader.combined(row.record).subjects.flatMap { results[$0] ?? [] }
             guard try await best(of: tests, by: { _ in .coded }) == nil else { continue }
+            try reader.noteRecalled(by: cause.record.stored.row)
             let phone = patient.json.items("telecom").first { $0["system"]?.string == "phone" }
             lines[patient.name + patient.id] = (
                 cause.match,

@@ -127,7 +127,7 @@ extension EntryForm {
 
 extension Chart {
     fileprivate func round() async throws -> PatientRound {
-        try await PatientRound(of: patient, stay: visit, handler)
+        try await PatientRound(of: patient, stay: visit, handler.forRound())
     }
 
     /// A warning if her stay has ended, and she has no open visit.
@@ -141,7 +141,8 @@ extension Chart {
     fileprivate func checked(_ lines: [RoundLine]) async throws -> [CheckedLine] {
         var checked = [CheckedLine]()
         for line in lines {
-            let check = try await AdministrationCheck(of: line.order.stored, handler.context)
+            let check = try await AdministrationCheck(
+                of: line.order.stored, handler.forRound().context)
             checked.append(CheckedLine(item: line, check: check))
         }
         return checked
@@ -160,7 +161,7 @@ extension Chart {
         let time = try handler.past("time", values)
         if let discharge = try await discharge() { confirm([discharge]) }
         var given = round.given
-        let hidden = try await round.hiddenDoses(handler)
+        let hidden = try await round.hiddenDoses(handler.forRound())
         var entries = [JSONObject]()
         for line in lines {
             let own = values.within(line.prefix)
@@ -192,7 +193,7 @@ extension Chart {
         let dose = GivenDose(
             of: order.json, amount: values["dose"], route: line.step?["route"], atMs: atMs,
             order: order.stored.row.reference)
-        let totals = try await SafetyHandler(handler.context).safetyCheck(
+        let totals = try await SafetyHandler(handler.forRound().context).safetyCheck(
             giving: dose, after: given, hidden: hidden,
             prescribed: ProposedMedicine(resource: order.json), for: patient.stored)
         var alerts = line.check.alerts + totals.alerts

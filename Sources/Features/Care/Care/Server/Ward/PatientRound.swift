@@ -143,6 +143,13 @@ struct PatientRound {
 }
 
 extension CareReader {
+    /// A copy that reads all that an inpatient is to be given, also in its safety checks.
+    func forRound() throws -> CareReader {
+        var context = context
+        context.isForRound = true
+        return try CareReader(context: context)
+    }
+
     /// The matching records that the caller may not read.
     fileprivate func hidden(_ type: String, _ clauses: [IndexClause]) throws -> [VersionRow] {
         let query = IndexQuery(type: type, clauses: clauses, limit: .max)

@@ -8,6 +8,7 @@ struct WardRound: CareHandler {
     private typealias Dose = (bed: String, patient: CareRecord, line: RoundLine, hasAlert: Bool)
 
     func roundPage() async throws -> Response {
+        let care = try care.forRound()
         try requireNoQuery()
         var doses = [Dose]()
         var gaps = [String]()
@@ -24,7 +25,7 @@ struct WardRound: CareHandler {
                     gaps.append("\(bed), \(patient.name): \(PatientRound.hiddenNotice)")
                 }
                 let alerted = try await AdministrationCheck.alerted(
-                    among: round.lines.map(\.order.stored.row), context)
+                    among: round.lines.map(\.order.stored.row), care.context)
                 doses += round.lines.map {
                     (bed, patient, $0, alerted.contains($0.order.stored.row.record))
                 }

@@ -46,7 +46,7 @@ extension Issuer {
             let id = dose.reference("request")?.id(ofType: "MedicationRequest"),
             let order = try records.index.current(type: "MedicationRequest", fhirID: id),
             !order.deleted, try isActive(order), let source = try await source(order.record),
-            try writer.judge(source.found, .read).decision.isPermitted
+            try writer.forRound().mayRead(source.found)
         else { return nil }
         if try await needsCountersignature(source) {
             return WriteWarning(

@@ -42,6 +42,17 @@ extension Issuer {
         return try await reports(on: source, &checks)[0].alerts.contains(.withheld)
     }
 
+    /// Whether a prescription waits for an alert about a record that a reader may not read. Its
+    /// author's check sees the whole chart, and whoever asks for the token may see less.
+    func waitsForAlert(
+        _ source: Source, hiddenFrom reader: RecordReader, _ checks: inout RecordChecks
+    ) async throws -> Bool {
+        guard reader.hidesRecords, try await awaitsOverride(source, &checks) else { return false }
+        var report = try await reports(on: source, &checks)[0]
+        report.alerts = try severeAlerts(in: report, hiddenFrom: reader)
+        return try await !openAlerts(in: report, of: source).isEmpty
+    }
+
     /// The open alerts about records that the patient hides from a prescription's author.
     func objectedAlerts(of source: Source, _ checks: inout RecordChecks) async throws
         -> [SafetyAlert]

@@ -14,9 +14,11 @@ extension PrescriptionHandler {
             source.order.proposed(try await issuer.concept(of: source)),
             for: try await issuer.patient(of: source), except: [source.found.row.record])
         var checks = RecordChecks()
-        if try await issuer.hasWithheldAlert(source, &checks) {
-            report.alerts.insert(.withheld, at: 0)
+        var hasHidden = try await issuer.hasWithheldAlert(source, &checks)
+        if !hasHidden {
+            hasHidden = try await issuer.waitsForAlert(source, hiddenFrom: reader, &checks)
         }
+        if hasHidden { report.alerts.insert(.withheld, at: 0) }
         guard report.interrupts else { return (report, OpenAlerts(report)) }
         let rest = try await issuer.withoutCounterparts(report, of: source).rest
         return (report, OpenAlerts(rest, overridden: try await overrides(of: source)))

@@ -18,6 +18,8 @@ extension OpeningReason {
         case .followUp: localized("Following up a result or a prescription")
         case .enquiry: localized("Answering the patient's enquiry")
         case .review: localized("Reviewing the quality of care")
+        case .joined: localized("Joined the treating team by their own entry")
+        case .recall: localized("Working through a recall list")
         }
     }
 
@@ -58,7 +60,7 @@ struct OpeningHandler: RouteHandler {
         let reader = try reader
         // The page's banner names the patient who was read.
         _ = try await reader.forFinding().read(type: "Patient", id: id)
-        let options = OpeningReason.allCases.map { (value: $0.rawValue, label: $0.words) }
+        let options = OpeningReason.choices.map { (value: $0.rawValue, label: $0.words) }
         let form = Form(
             localized("Open the chart"), action: Self.path(id),
             fields: [Field("reason", localized("Your reason"), .radio(options), isRequired: true)],
