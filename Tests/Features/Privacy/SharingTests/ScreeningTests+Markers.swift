@@ -3,6 +3,7 @@ import Contracts
 import FHIR
 import FeatureKit
 import LedgerCore
+import NodeSupport
 import RecordStore
 import Sharing
 import TestSupport
