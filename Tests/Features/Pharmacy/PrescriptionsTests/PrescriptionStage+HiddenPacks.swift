@@ -4,6 +4,8 @@ import FeatureKit
 import Foundation
 import LedgerCore
 import LedgerRuntime
+import NodeSupport
+import RecordStore
 import SupplyChainContract
 import TestSupport
 import Testing
