@@ -81,7 +81,16 @@ struct MigrationTests {
         #expect(try await load(bench, [first], "--source-base", Self.old).exit == 0)
         let result = Self.note("result", about: "Patient/1")
         let sameVersion = Self.patient("1", 1).replacing("2019", with: "2020")
+        let other = person("1", 2, born: "1990")
+        let plain = other.replacing(Self.meta(2) + ",", with: "")
+        let transaction =
+            #"{"resourceType":"Bundle","type":"transaction","entry":[{"resource":\#(other),"#
+            + #""request":{"method":"PUT","url":"Patient/1"}}]}"#
+        let twice = [first.replacing(Self.meta(1) + ",", with: ""), plain]
         let refusals = [
+            ("node has another person", try await load(bench, [result, plain])),
+            ("node has another person", try await load(bench, [result, transaction])),
+            ("load has another person", try await load(bench, twice)),
             (
                 "from another server, \(Self.old)",
                 try await load(
@@ -89,7 +98,7 @@ struct MigrationTests {
                     "https://other.example/fhir")
             ),
             ("with another date", try await load(bench, [result, sameVersion])),
-            ("another person", try await load(bench, [result, person("1", 2, born: "1990")])),
+            ("another person", try await load(bench, [result, other])),
             (
                 "the load has the same id",
                 try await load(

@@ -23,6 +23,8 @@ struct LoadSurvey: Sendable {
 
     /// Whether any resource has a version id or date from another server.
     private(set) var hasVersions = false
+    /// Whether a Patient is written under its id without those, or by a batch or transaction.
+    private(set) var hasPlainPatients = false
     /// Signs that a download failed or is incomplete.
     private(set) var warnings: Set<String> = []
 
@@ -60,6 +62,7 @@ struct LoadSurvey: Sendable {
 
     private mutating func countWrites(_ bundle: JSONView?) {
         let entries = try? bundle.map { try BundleReader($0) }?.entries
+        if let bundle, !Loader.patientsPut(by: bundle).isEmpty { hasPlainPatients = true }
         // The node may give a Bundle's own Patients new ids.
         let created = Set(
             (entries ?? []).filter { $0.resource?.resourceType == "Patient" }
@@ -94,6 +97,7 @@ struct LoadSurvey: Sendable {
         let source = SourceVersion(statedBy: resource)
         versionCounts[target.hashValue, default: 0] += source == nil ? 0 : 1
         hasVersions = hasVersions || source != nil
+        if source == nil, resource.resourceType == "Patient" { hasPlainPatients = true }
         if let id = source?.id { versions.insert([target, id].hashValue) }
     }
 

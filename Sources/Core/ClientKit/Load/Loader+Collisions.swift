@@ -8,11 +8,12 @@ extension Loader {
     ///
     /// - Throws: `CancellationError` alone.
     func collision(in plan: LoadPlan) async throws -> LoadResult? {
-        guard survey.hasVersions else { return nil }
         var result = LoadResult()
         let files = LoadPlan.Phase.allCases.flatMap { plan.phases[$0] ?? [] }
         do {
-            guard let (place, reason) = try await firstCollision(in: files) else { return nil }
+            var found = try await firstCollision(in: files)
+            if found == nil { found = try await firstReplacedPerson(in: files) }
+            guard let (place, reason) = found else { return nil }
             result.fail(
                 place, code: "conflict",
                 "conflict: \(reason), so nothing was loaded; give this server's resources "
@@ -26,6 +27,7 @@ extension Loader {
     }
 
     private func firstCollision(in files: [LoadPlan.File]) async throws -> (LoadPlace, String)? {
+        guard survey.hasVersions else { return nil }
         var occupied = Set<String>()
         // Files are too large to fetch for this.
         for type in survey.read.keys where type != "Binary" {
@@ -65,9 +67,8 @@ extension Loader {
     private func firstCollision(among versions: [ExportedVersion], _ type: String) async throws
         -> (LoadPlace, String)?
     {
-        let ids = versions.compactMap { $0.resource["id"]?.string }.map(RequestTarget.segment)
-        let found = try await search(type, "_count=\(ids.count)&_id=" + ids.joined(separator: ","))
-        for held in (found?.items("entry") ?? []).compactMap({ $0["resource"] }) {
+        let ids = versions.compactMap { $0.resource["id"]?.string }
+        for held in try await resources(type, ids) {
             for version in versions where version.target == Self.target(of: held) {
                 if let reason = collision(of: version, with: held) {
                     return (version.place, reason)
@@ -75,6 +76,66 @@ extension Loader {
             }
         }
         return nil
+    }
+
+    /// Compares the Patients that state no version of their server, and so would replace any other.
+    private func firstReplacedPerson(in files: [LoadPlan.File]) async throws -> (LoadPlace, String)?
+    {
+        guard survey.hasPlainPatients, !options.overwrites else { return nil }
+        var people = [String: (place: LoadPlace, traits: [Set<String>])]()
+        var reader = LoadWorkReader(files)
+        while let work = reader.next() {
+            try Task.checkCancellation()
+            for patient in Self.plainPatients(in: work) {
+                guard let id = patient["id"]?.string, ReferenceTarget.isID(id) else { continue }
+                let traits = Self.traits(patient)
+                if let other = people[id], Self.areDifferentPeople(other.traits, traits) {
+                    return (work.place, "the load has another person under this id")
+                }
+                people[id] = (work.place, traits)
+            }
+        }
+        let all = people.keys.sorted()
+        for start in stride(from: 0, to: all.count, by: Self.idsPerSearch) {
+            let ids = Array(all.dropFirst(start).prefix(Self.idsPerSearch))
+            for held in try await resources("Patient", ids) {
+                guard let person = held["id"]?.string.flatMap({ people[$0] }),
+                    Self.areDifferentPeople(person.traits, Self.traits(held))
+                else { continue }
+                return (person.place, "the node has another person under this id")
+            }
+        }
+        return nil
+    }
+
+    private static func plainPatients(in work: LoadWork) -> [JSONView] {
+        switch work {
+        case .entry(let place, _, let content, _):
+            guard let root = try? JSONDocument(parsing: content).root else { return [] }
+            if isRequest(root, at: place) { return patientsPut(by: root) }
+            return root.resourceType == "Patient" && SourceVersion(statedBy: root) == nil
+                ? [root] : []
+        case .file(let file):
+            return (try? JSONDocument(input: file.json()).root).map(patientsPut) ?? []
+        case .document, .unreadable: return []
+        }
+    }
+
+    /// The Patients that a batch or transaction writes under their own ids.
+    static func patientsPut(by bundle: JSONView) -> [JSONView] {
+        bundle.items("entry").compactMap { entry in
+            guard let request = entry["request"], request["method"]?.string == "PUT",
+                let patient = entry["resource"], let id = patient["id"]?.string,
+                request["url"]?.string?.hasSuffix("Patient/\(id)") == true
+            else { return nil }
+            return patient
+        }
+    }
+
+    private func resources(_ type: String, _ ids: [String]) async throws -> [JSONView] {
+        let list = ids.map(RequestTarget.segment).joined(separator: ",")
+        let found = try await search(type, "_count=\(ids.count)&_id=\(list)")
+        return (found?.items("entry") ?? []).compactMap { $0["resource"] }
     }
 
     /// Why the node's resource is not the one of which this is a version; `nil` if it may be.
@@ -97,24 +158,23 @@ extension Loader {
         }
         // A history may show how everything about a Patient was corrected.
         guard held.resourceType == "Patient", !survey.isRepeated(version.target),
-            Self.areDifferentPeople(version.resource, held)
+            Self.areDifferentPeople(Self.traits(version.resource), Self.traits(held))
         else { return nil }
         return "the node has another person under this id"
     }
 
-    /// Whether both Patients state at least two of number, family name and birth date, and agree in
-    /// none of them.
-    private static func areDifferentPeople(_ one: JSONView, _ other: JSONView) -> Bool {
-        func traits(_ patient: JSONView) -> [Set<String>] {
-            let numbers = patient.items("identifier").compactMap { identifier in
-                identifier["value"]?.string.map { "\(identifier["system"]?.string ?? "")|\($0)" }
-            }
-            let names = patient.items("name").compactMap { $0["family"]?.string?.lowercased() }
-            return [
-                Set(numbers), Set(names), Set([patient["birthDate"]?.string].compactMap(\.self)),
-            ]
+    /// A Patient's numbers, family names and birth date.
+    private static func traits(_ patient: JSONView) -> [Set<String>] {
+        let numbers = patient.items("identifier").compactMap { identifier in
+            identifier["value"]?.string.map { "\(identifier["system"]?.string ?? "")|\($0)" }
         }
-        let stated = zip(traits(one), traits(other)).filter { !$0.isEmpty && !$1.isEmpty }
+        let names = patient.items("name").compactMap { $0["family"]?.string?.lowercased() }
+        return [Set(numbers), Set(names), Set([patient["birthDate"]?.string].compactMap(\.self))]
+    }
+
+    /// Whether both Patients state at least two traits, and agree in none of them.
+    private static func areDifferentPeople(_ one: [Set<String>], _ other: [Set<String>]) -> Bool {
+        let stated = zip(one, other).filter { !$0.isEmpty && !$1.isEmpty }
         return stated.count >= 2 && stated.allSatisfy { $0.isDisjoint(with: $1) }
     }
 
