@@ -8,7 +8,8 @@ import Synchronization
 /// The rules of patients whom a record concerns, although it is not filed under them.
 extension RecordReader {
     /// An unfiled record is hidden along with a patient's record that it refers to, except from its
-    /// author, who would learn that the hidden one exists.
+    /// author, who would learn that the hidden one exists. One that names an unknown patient is
+    /// decided as that of a patient whom nobody treats.
     func decide(unfiled found: FoundRecord, _ operation: AccessOperation) throws -> AccessDecision {
         let own = try decide(found.data, operation)
         let index = records.index
@@ -17,7 +18,17 @@ extension RecordReader {
         reader.steps.removeAll { $0 == .scope }
         var pending = [found.row]
         var seen = Set([found.row.record])
+        func unlessAuthor(_ refusal: AccessDecision) throws -> AccessDecision {
+            let entries = try index.ask { try $0.entries(found.row.record) }
+            return RoleMark.isWritten(by: caller.person, entries) ? own : refusal
+        }
         while let row = pending.popLast() {
+            if environment.needsRelationship, try !index.patientIdentifiers(of: row).isEmpty {
+                var data = found.data
+                data.subject = row.record
+                let decision = try reader.decide(data, operation)
+                if !decision.isPermitted { return try unlessAuthor(decision) }
+            }
             for source in try index.found(filingSources: index.filingSources(of: row))
             where seen.insert(source.row.record).inserted {
                 guard source.data.subject != nil else {
@@ -26,8 +37,7 @@ extension RecordReader {
                 }
                 let decision = try reader.decide(source.data, operation)
                 guard decision.step == .objection || decision.step == .restriction else { continue }
-                let entries = try index.ask { try $0.entries(found.row.record) }
-                return RoleMark.isWritten(by: caller.person, entries) ? own : decision
+                return try unlessAuthor(decision)
             }
         }
         return own

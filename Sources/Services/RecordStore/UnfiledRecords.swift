@@ -136,7 +136,8 @@ package final class UnfiledRecords: Sendable {
 extension FoundRecord {
     /// Whether it is this member's, has no patient, and could get one through another record.
     package var isUnfiled: Bool {
-        data.subject == nil && data.share == nil && UnfiledRecords.types.contains(row.type)
+        data.subject == nil && data.share == nil
+            && (UnfiledRecords.types.contains(row.type) || row.type == "Bundle")
     }
 }
 
