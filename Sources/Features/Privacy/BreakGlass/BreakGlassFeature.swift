@@ -25,9 +25,9 @@ package enum BreakGlassFeature: NodeFeature {
 }
 
 extension BreakGlassFeature: BackupParticipant {
-    package static let backupFolders = [
-        BackupFolder("emergency/log"), BackupFolder("emergency/second/log"),
-    ]
+    package static let backupFolders = ["emergency/log", "emergency/second/log"].map {
+        BackupFolder($0, filesMayVanish: true)
+    }
 }
 
 extension BreakGlassFeature: StoreOwner {

@@ -6,6 +6,7 @@ import Identity
 import LedgerCore
 import NodeSupport
 @testable import NodeTestSupport
+import TestSupport
 import Testing
 import struct LedgerCore.Digest
 
@@ -56,6 +57,27 @@ import struct LedgerCore.Digest
         #expect(again.found.map(\.event.number) == [1, 2, 3, 4, 5])
         #expect(again.found.allSatisfy { $0.terms.wanted.value == "wanted-4711" })
         #expect(try await write(again) == 6)
+    }
+
+    @Test func forgottenEventsLeaveTheDiskAndTheOthersStay() async throws {
+        var random = SeededGenerator(announcing: #function)
+        let disk = SimulatedDisk()
+        var journal = try open([disk])
+        var live: [UInt64] = []
+        for _ in 0..<12 {
+            for _ in 0..<Int.random(in: 0...4, using: &random) {
+                live.append(try await write(journal))
+            }
+            live = live.filter { _ in Bool.random(using: &random) }
+            try journal.forget { !live.contains($0.event.number) }
+            #expect(try open([disk]).found.map(\.event.number) == live)
+            guard Bool.random(using: &random) else { continue }
+            disk.crash(seed: random.next())
+            journal = try open([disk])
+            #expect(journal.found.map(\.event.number) == live)
+        }
+        try journal.forget { _ in true }
+        #expect(try disk.list("/0/log").isEmpty)
     }
 
     /// The process ended while the reserve was written.

@@ -91,7 +91,7 @@ package final class BreakGlassService: Sendable {
         let own = all.filter { Identifier($0.entry.member) == identity.member }
         journal = try EmergencyJournal(
             folders: journals.map { ($0, RealDisk()) }, network: identity.genesis.digest,
-            known: UInt64(own.count)
+            known: own.map(\.entry.event.number).max() ?? 0
         ) {
             [identity.keys.storageRoot] + identity.keys.earlierStorageRoots
         }

@@ -6,6 +6,8 @@ import Glibc
 extension BreakGlassService {
     /// The pause after a refusal by a ledger that does not run the contract yet.
     private static let refusedRetry = Duration.seconds(600)
+    /// Short beside the day that an event lasts.
+    private static let forgetPause = Duration.seconds(600)
     /// Events that one message names, and that are remembered of a member until the ledger has
     /// them.
     private static let eventsMax = 64
@@ -14,12 +16,23 @@ extension BreakGlassService {
     /// Hands in what the ledger lacks, until it is cancelled.
     func run() async {
         await withDiscardingTaskGroup { group in
+            group.addTask { [self] in await forgetWhoWasWanted() }
             for await glass in waiting.stream {
                 group.addTask { [self] in await handIn(glass) }
                 group.addTask { [self] in await openSet(glass) }
                 group.addTask { [self] in await call(about: glass) }
             }
         }
+    }
+
+    /// Takes events out of the journal once they are over and final, so that no erasure has to.
+    private func forgetWhoWasWanted() async {
+        repeat {
+            FailureLog.attempt("shortening the break-glass journal") {
+                try journal.forget { try $0.untilMs <= clock() && isFinal($0.id) }
+            }
+            try? await Task.sleep(for: BreakGlassService.forgetPause)
+        } while !Task.isCancelled
     }
 
     private func handIn(_ glass: BrokenGlass) async {

@@ -9,7 +9,7 @@ import CairnKit
 /// - A place that does not open is left as it is, and the others do its work.
 /// - Each place has a reserve, which is given up before an event is refused for lack of space.
 /// - Events are numbered from 1 on without gaps, and sealed under the storage root key: they say
-///   who was wanted.
+///   who was wanted. So they stay only as long as they are needed.
 final class EmergencyJournal: Sendable {
     private let places: [Place]
     /// Which place did not open, and why; `nil` where all did.
@@ -25,7 +25,7 @@ final class EmergencyJournal: Sendable {
 
     /// - Parameters:
     ///   - folders: with the disks on which they lie; they are tried in this order.
-    ///   - known: how many events the ledger has, should a place be lost.
+    ///   - known: the highest number that the ledger has.
     /// - Throws: `NodeError.damaged` where none of the places opens.
     init(
         folders: [(path: String, disk: any Disk)], network: Digest, known: UInt64,
@@ -50,7 +50,10 @@ final class EmergencyJournal: Sendable {
         if places.isEmpty, let problem { throw problem }
         self.places = places
         self.problem = problem?.message
-        self.found = found.sorted { $0.event.number < $1.event.number }
+        // A crash in `forget` may leave an event twice.
+        var seen = Set<Digest>()
+        self.found = found.filter { seen.insert($0.id).inserted }
+            .sorted { $0.event.number < $1.event.number }
         last = Mutex(max(self.found.last?.event.number ?? 0, known))
     }
 
@@ -73,6 +76,13 @@ final class EmergencyJournal: Sendable {
                 last += 1
                 return glass
             }
+        }
+    }
+
+    /// Removes events for good. A failure loses none of the others.
+    func forget(where isSpent: (BrokenGlass) throws -> Bool) throws {
+        for place in places {
+            try place.remove { try isSpent(EmergencyJournal.open($0, roots())) }
         }
     }
 
@@ -117,9 +127,33 @@ private final class Place: Sendable {
         self.disk = disk
     }
 
-    private func open() throws -> ChainLog {
+    private func open(segmentBytes: UInt64 = ChainLimits.segmentBytes) throws -> ChainLog {
         try ChainLog.open(
-            directory: folder + "/log", network: network, channel: "emergency", disk: disk)
+            directory: folder + "/log", network: network, channel: "emergency", disk: disk,
+            segmentBytes: segmentBytes)
+    }
+
+    /// Writes the other events to a new segment, and then removes the older ones, oldest first.
+    func remove(where isSpent: ([UInt8]) throws -> Bool) throws {
+        try log.withLock { log in
+            let old = try log ?? open()
+            guard let first = old.first, let last = old.last else { return }
+            var all: [[UInt8]] = []
+            try old.forEach(from: first) { all.append($0.payload) }
+            let kept = try all.filter { try !isSpent($0) }
+            guard kept.count < all.count else { return }
+            log = nil
+            if let next = kept.first {
+                try add(next, to: open(segmentBytes: 1))
+                let fresh = try open()
+                for payload in kept.dropFirst() { try add(payload, to: fresh) }
+            }
+            for name in try disk.list(folder + "/log")
+            where SegmentCheck.firstHeight(fileName: name) ?? .max <= last {
+                try disk.remove("\(folder)/log/\(name)")
+                try disk.syncDirectory(folder + "/log")
+            }
+        }
     }
 
     func forEach(_ visit: ([UInt8]) throws -> Void) throws {

@@ -160,15 +160,19 @@ extension ErasureOutcomes {
     /// The audit log, and the journal of each member whose staff broke the glass for the patients.
     private func logs(about subjects: Set<Identifier>) throws -> [Held] {
         var members: Set<Identifier> = []
+        let nowMs = access.records.clock()
         for subject in subjects {
             let page = try access.log.receipts(
                 of: subject, newest: .max,
-                where: { $0.rule == AccessRule.Kind.emergency.rawValue })
+                where: {
+                    $0.rule == AccessRule.Kind.emergency.rawValue
+                        && $0.atMs + 2 * Emergencies.lastsMs > nowMs
+                })
             members.formUnion(page.receipts.compactMap { Identifier($0.member) })
         }
         let journal = Remainder(
             "the identifier and birth date that staff entered, in its break-glass journal",
-            because: "the journal is the evidence of an emergency access, and is append-only")
+            because: "the journal keeps them for the day that an emergency access lasts")
         let log = Remainder(
             "audit events under a pseudonym, without any record's content",
             because: "they are the evidence of who read what, and the ledger commits to them")
