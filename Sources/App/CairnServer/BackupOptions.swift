@@ -3,7 +3,11 @@ import CairnKit
 
 /// Options of `cairn serve` for a continuous backup, and for old logs.
 struct BackupOptions: ParsableArguments {
-    @Option(help: "Back up continuously, encrypted, to a folder or s3://BUCKET/PREFIX.")
+    @Option(
+        help: """
+            Back up continuously, encrypted, to a folder or s3://BUCKET/PREFIX; `off` ends that. \
+            (default: the last target)
+            """)
     var backupTo: String?
     @Option(help: "The backup's public offline key. (default: that of the recovery sheet)")
     var backupKey: String?
@@ -31,14 +35,15 @@ struct BackupOptions: ParsableArguments {
 
     /// - Throws: `CommandFailure` with status 2.
     func plan(for directory: DataDirectory) async throws -> BackupPlan? {
-        guard let target = try backupTo ?? BackupChoice.folder(of: directory) else {
+        let last = try backupTo == nil ? BackupChoice.last(of: directory) : nil
+        guard let target = backupTo ?? last?.target, target != "off" else {
             if backupKey == nil, backupKeep == nil, !backupWait, !takeOver { return nil }
             throw CommandFailure.usage(
                 "backup options require a target", hint: "add --backup-to TARGET")
         }
         let plan = try BackupPlan(
-            target: target, keyFile: backupKey, waits: backupWait, keepDays: backupKeep,
-            takesOver: takeOver)
+            target: target, keyFile: backupKey, waits: backupWait || last?.waits == true,
+            keepDays: backupKeep, takesOver: takeOver)
         try await plan.requireNoBackup(ofMissing: directory)
         return plan
     }
@@ -48,6 +53,7 @@ extension CairnNode {
     /// Adds what guards a server against a lost disk and a wrong clock.
     func protect(with plan: BackupPlan?, _ logger: Logger) async throws {
         let directory = configuration.directory
+        FolderPlace.bind(directory)
         if outbox.status.isEnabled { try services[LostRecords.self].noteOfflineWrites() }
         // A sample network may rest for months.
         if !identity.genesis.body.parameters.sample {
@@ -57,10 +63,10 @@ extension CairnNode {
         }
         try FormerBackups.watch(at: self, besides: plan?.location)
         guard let plan else {
+            try BackupChoice.keep(nil, in: directory)
             BackupChoice.offer(at: self)
             if FileSystem.exists(directory.backupTargets) {
-                logger.warning(
-                    "started without --backup-to: the continuous backup gets no more writes")
+                logger.warning("the former continuous backup gets no more writes")
             }
             return
         }
@@ -73,6 +79,8 @@ extension CairnNode {
             try close()
             try CommandFailure.telling { throw error }
         }
-        try BackupChoice.forget(in: directory, unless: plan.location)
+        FailureLog.attempt("saving the backup's target") {
+            try BackupChoice.keep(plan, in: directory)
+        }
     }
 }

@@ -9,52 +9,84 @@ struct InterfaceAccounts: Sendable {
         let person: Identifier
         let name: String
         let role: Role
-        let signer: Wallet
+        /// `nil` if an administrator has to enrol it.
+        let signer: Wallet?
+
+        var command: String { "cairn person enrol --person \(person) --role \(role.rawValue)" }
     }
 
-    /// Runs the interfaces once the accounts are enrolled. Their connections wait until then.
+    /// Enrols the accounts beside the interfaces.
     private struct Enrolling: Service {
         let accounts: InterfaceAccounts
         let interfaces: [any Service]
 
         func run() async throws {
-            await cancelWhenGracefulShutdown { await accounts.enrol() }
             try await withThrowingDiscardingTaskGroup { group in
+                for account in accounts.missing {
+                    group.addTask {
+                        await cancelWhenGracefulShutdown { await accounts.enrol(account) }
+                    }
+                }
                 for interface in interfaces { group.addTask { try await interface.run() } }
             }
         }
     }
 
+    /// Runs an interface once its accounts are enrolled. Its connections wait until then.
+    private struct Waiting: Service {
+        let node: CairnNode
+        let people: [Identifier]
+        let interface: any Service
+
+        func run() async throws {
+            try await cancelWhenGracefulShutdown {
+                while !Task.isCancelled,
+                    try people.contains(where: { try node.people.person($0) == nil })
+                {
+                    try? await Task.sleep(for: .milliseconds(100))
+                }
+            }
+            try await interface.run()
+        }
+    }
+
     private let node: CairnNode
+    private let logger: Logger
     private let retries: RetryQueue<Identifier>
     /// Those that are not on the ledger yet.
     private var missing: [Account] = []
 
-    init(_ node: CairnNode) {
+    init(_ node: CairnNode, _ logger: Logger) {
         self.node = node
+        self.logger = logger
         retries = RetryQueue("interface-accounts", node.services)
     }
 
     /// The id of an interface's account. It follows from the member and the name, so restarts and
     /// replicas have the same one.
     ///
-    /// - Parameters:
-    ///   - name: what the list of people shows, such as "HL7 v2 interface laboratory".
-    ///   - setting: where the operator can name a user instead.
-    /// - Throws: `CommandFailure` with status 2 if it is not enrolled, and cannot be.
-    mutating func person(_ name: String, role: Role, setting: String) throws -> Identifier {
+    /// - Parameter name: what the list of people shows, such as "HL7 v2 interface laboratory".
+    mutating func person(_ name: String, role: Role) throws -> Identifier {
         let domain = Array("cairn/v1/interface-account\0".utf8)
         let digest = Digest.sha256(domain + node.identity.member.bytes + Array(name.utf8))
         let person = try Identifier(field: digest.bytes.prefix(Identifier.size), of: "account")
         guard try node.people.person(person) == nil else { return person }
-        guard let signer = try administratorWallet() else {
-            throw CommandFailure.usage(
-                "the \(name) needs an account, and the administrator's wallet cannot enrol one",
-                hint: "start without it, run `cairn client service NAME --role \(role.rawValue)`, "
-                    + "and give that person's id as \(setting)")
+        let account = Account(
+            person: person, name: name, role: role, signer: try administratorWallet())
+        if account.signer == nil {
+            logger.error(
+                "the \(name) waits until an administrator enrols its account",
+                metadata: ["hint": "\(account.command)"])
         }
-        missing.append(Account(person: person, name: name, role: role, signer: signer))
+        missing.append(account)
         return person
+    }
+
+    /// An interface that first waits for those of its users whose accounts are missing.
+    func waiting(_ interface: any Service, for users: [Identifier]) -> any Service {
+        let people = missing.map(\.person).filter(users.contains)
+        return people.isEmpty
+            ? interface : Waiting(node: node, people: people, interface: interface)
     }
 
     /// The services to run in place of those of the interfaces.
@@ -74,32 +106,33 @@ struct InterfaceAccounts: Sendable {
         return hasKey && owner.knownRoles.contains(.administrator) ? wallet : nil
     }
 
-    /// Returns once all are on the ledger, or the task is cancelled.
-    private func enrol() async {
-        for account in missing where !Task.isCancelled {
-            await retries.retry(account.person) {
-                if try node.people.person(account.person) == nil { try await submit(account) }
-                guard node.role?.isPrimary ?? true else { return }
-                try node.services[Roster.self].change(account.person) { $0.name = account.name }
-            }
+    /// Returns once it is on the ledger, or the task is cancelled.
+    private func enrol(_ account: Account) async {
+        await retries.retry(account.person) {
+            if try node.people.person(account.person) == nil { try await submit(account) }
+            guard node.role?.isPrimary ?? true else { return }
+            try node.services[Roster.self].change(account.person) { $0.name = account.name }
         }
     }
 
     private func submit(_ account: Account) async throws {
+        guard let signer = account.signer else {
+            throw NodeError(.unavailable, "the \(account.name) waits for `\(account.command)`")
+        }
         let member = node.identity.member
         let command = PeopleCommand.enrol(
             person: account.person, member: member, keys: [], roles: [account.role.rawValue])
         let intent = try StampedIntent(
             contract: Contracts.Name.people.rawValue, command: command.bytes,
-            channel: CairnNode.channel, wallet: account.signer,
+            channel: CairnNode.channel, wallet: signer,
             nowMs: max(node.records.clock(), node.engine.head.tip.timeMs),
             nonce: Fresh.identifier(), version: command.version)
         let item = SubmittedItem(
             intentBytes: intent.intentBytes, stamps: intent.stamps, contents: [],
             idempotencyKey: nil)
         let caller = Caller(
-            person: account.signer.person, member: member, roles: [.administrator], tier: .ownKey,
-            key: account.signer.defaultKey.id, evidence: .zero)
+            person: signer.person, member: member, roles: [.administrator], tier: .ownKey,
+            key: signer.defaultKey.id, evidence: .zero)
         for result in await node.submit([item], caller: caller) {
             if let refusal = try result.get().receipt.refused { throw LedgerProblem.error(refusal) }
         }

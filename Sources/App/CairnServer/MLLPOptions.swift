@@ -114,22 +114,21 @@ package struct MLLPOptions: ParsableArguments, Sendable {
         let interfaces = try interfaces.map { interface in
             guard interface.needsUser, interface.user == nil else { return interface }
             var interface = interface
-            interface.user = try accounts.person(
-                "HL7 v2 interface \(interface.name)", role: .nurse,
-                setting: interface.name == MLLPSettings.implicitName ? "--mllp-user" : "its user")
+            interface.user = try accounts.person("HL7 v2 interface \(interface.name)", role: .nurse)
             return interface
         }
         var services = [any Service]()
         for interface in interfaces {
             guard let receiver = interface.receiver, let user = interface.user else { continue }
-            services.append(
-                try InterfaceSender(to: receiver, interface, as: user, node: node, logger: logger))
+            let sender = try InterfaceSender(
+                to: receiver, interface, as: user, node: node, logger: logger)
+            services.append(accounts.waiting(sender, for: [user]))
         }
         for group in Dictionary(grouping: interfaces, by: { $0.listen?.port }).values {
             guard let address = group[0].listen else { continue }
-            services.append(
-                try await MLLPListener(
-                    address, group[0], and: Array(group.dropFirst()), node: node, logger: logger))
+            let listener = try await MLLPListener(
+                address, group[0], and: Array(group.dropFirst()), node: node, logger: logger)
+            services.append(accounts.waiting(listener, for: group.compactMap(\.user)))
         }
         return services
     }

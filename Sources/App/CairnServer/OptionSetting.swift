@@ -10,7 +10,7 @@ struct OptionSetting: Sendable {
     let name: String
     let read: @Sendable (any SingleValueDecodingContainer) throws -> Default
 
-    /// One for each option but `--config` and `--take-over`, which must not apply to every start.
+    /// One for each option but `--config` and those that must not apply to every start.
     static let all: [OptionSetting] = [
         OptionSetting("data", \.dataFolder),
         OptionSetting("member", \.member),

@@ -16,9 +16,13 @@ extension ServeCommand {
         _ logger: Logger
     ) async throws -> [any Service] {
         var accounts = accounts
-        let imaging = try dicom.services(files.dicom, node, logger) {
-            try accounts.person("DICOM listener", role: .radiographer, setting: "dicom.user")
+        var users: [Identifier] = []
+        let listeners = try dicom.services(files.dicom, node, logger) {
+            let user = try accounts.person("DICOM listener", role: .radiographer)
+            users.append(user)
+            return user
         }
+        let imaging = listeners.map { accounts.waiting($0, for: users) }
         let hl7 = try await mllp.services(files.hl7, &accounts, node, logger)
         return accounts.services(imaging + hl7)
     }

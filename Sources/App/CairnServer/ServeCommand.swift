@@ -101,6 +101,7 @@ package struct ServeCommand: AsyncParsableCommand {
     @OptionGroup package var dicom: DICOMOptions
     @OptionGroup var anchor: AnchorOptions
     @OptionGroup var backup: BackupOptions
+    @OptionGroup var copy: CopyOptions
 
     private var data: String { dataFolder ?? "./data" }
 
@@ -168,6 +169,7 @@ package struct ServeCommand: AsyncParsableCommand {
             directory, reach: .init(plan, others: [peers.listen] + files.addresses))
         base.directory = protection.directory
         let hasJoined = try await join(link, following: leader, peers, protection.directory)
+        base.mayBeOlder = try copy.examine(protection.directory) == .mayBeOlder
         let keepers = FragmentClients(hosts: peers.hosts)
         let node = try await openNode(settings, base) {
             $0.fragmentPeers = keepers.peers
@@ -201,7 +203,7 @@ package struct ServeCommand: AsyncParsableCommand {
         ready.handlers = gateway.handlers
         ready.hasJoined = hasJoined
         let peerServer = try peers.server(node, logger)
-        let accounts = InterfaceAccounts(node)
+        let accounts = InterfaceAccounts(node, logger)
         let service = try NodeService(
             node, listening: peers, partners: urls, outside: outside, logger: logger)
         let interfaces = try await interfaces(files, accounts, node, logger)
@@ -244,6 +246,7 @@ package struct ServeCommand: AsyncParsableCommand {
             logger.critical("\(failure.message)", metadata: ["hint": "\(failure.hint)"])
             throw failure
         }
+        FolderPlace.bind(node.configuration.directory)
         try node.close()
         logger.notice("stopped")
         try restart?.carryOutIfDue()

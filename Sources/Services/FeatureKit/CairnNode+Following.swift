@@ -87,16 +87,21 @@ extension CairnNode {
         guard ledger.isLeader, height <= engine.head.tip.height + 1 else { return }
         ledger.outage?.note([peer.id])
         guard try ledger.restored.heard(peer.member, at: engine.heads.height) else { return }
+        resume(engine)
+    }
+
+    private func resume(_ engine: LedgerEngine) {
         if let lacked = secrets.lacked { engine.hold(because: lacked) } else { engine.letGo() }
     }
 
     /// After a sole member's restore, waits for members that joined since the backup to return the
-    /// blocks that it has lost.
+    /// blocks that it has lost. A node that may be a snapshot waits as long for the known ones.
     package func awaitUnknownMembers() async {
         guard restored.isHeld else { return }
         // Followers try again every three seconds.
         while await engine.heads.wait(above: engine.heads.height, atMostMs: 8_000), restored.isHeld
         {}
+        guard !restored.stopAsking() else { return resume(engine) }
         FailureLog.attempt("resuming after a restore") {
             if !Task.isCancelled, let own = try peers.node(identity.node) {
                 try noteFollower(own, from: 0)

@@ -37,6 +37,8 @@ package struct NodeConfiguration: Sendable {
     package var hostedBytesMax: Int?
     /// Whether other members can connect, and so may have joined.
     package var listensToPeers = false
+    /// Whether the data directory may have gone back to a snapshot since the last run.
+    package var mayBeOlder = false
     /// Minimum interval between audit log roots on the ledger; `nil` commits one only when somebody
     /// asks for a list of audit events.
     package var accessCommitMs: UInt64? = 1_000

@@ -14,6 +14,8 @@ package final class RestoredLedger: Sendable {
         var heard: Set<Identifier> = []
         /// The height at which the last member was heard.
         var height: UInt64 = 0
+        /// Whether nothing shows that blocks are lost, so that the wait may end without an answer.
+        var isAsking = false
     }
 
     private let path: String
@@ -29,9 +31,11 @@ package final class RestoredLedger: Sendable {
     ///   - creator: the node that proposed a private channel.
     ///   - mayHaveGrown: whether members may have joined after the backup. A sole member then waits
     ///     until it has `heard` itself.
+    ///   - mayBeOlder: whether the directory may be a snapshot. Its ordering node then waits until
+    ///     it has heard the others, or `stopAsking` is called.
     package init(
         _ directory: DataDirectory, _ identity: NodeIdentity, _ members: PeerDirectory,
-        creator: Identifier? = nil, mayHaveGrown: Bool = false
+        creator: Identifier? = nil, mayHaveGrown: Bool = false, mayBeOlder: Bool = false
     ) throws {
         path = directory.restored
         member = identity.member
@@ -43,6 +47,9 @@ package final class RestoredLedger: Sendable {
             if !isHeld, isMain, mayHaveGrown { state.withLock { $0.missing = [identity.member] } }
             // No other member can be ahead.
             if !isHeld { unlink(path) }
+        } else if mayBeOlder, isMain, try members.isOrdered(by: identity, creator: creator) {
+            let others = try others()
+            state.withLock { $0 = State(missing: others, isAsking: true) }
         }
         isCurrent.store(!isDrill && !FileSystem.exists(path), ordering: .releasing)
     }
@@ -63,7 +70,16 @@ package final class RestoredLedger: Sendable {
     package func hold() throws {
         let others = try others()
         if !FileSystem.exists(path) { try FileSystem.writePrivate([], to: path) }
-        state.withLock { if $0.missing.isEmpty { $0 = State(missing: others) } }
+        state.withLock { if $0.missing.isEmpty || $0.isAsking { $0 = State(missing: others) } }
+    }
+
+    /// Ends a wait that was only a precaution. Returns whether there was one.
+    package func stopAsking() -> Bool {
+        state.withLock { state in
+            guard state.isAsking, !state.missing.isEmpty else { return false }
+            state = State()
+            return true
+        }
     }
 
     /// Stops waiting, because another node has replaced this one as the orderer.
@@ -97,6 +113,12 @@ package final class RestoredLedger: Sendable {
         }
         let missing = state.withLock { $0.missing.sorted() }
         guard !missing.isEmpty else { return nil }
+        guard !state.withLock({ $0.isAsking }) else {
+            return NodeError(
+                .unavailable,
+                "this node has just started, and asks whether a member is ahead of it",
+                hint: "try again in a few seconds")
+        }
         guard missing != [member] else {
             return NodeError(
                 .unavailable,

@@ -26,7 +26,9 @@ struct ServeOptionTests {
         #expect(options.count > 40)
         for option in options {
             let flag = try #require((option["preferredName"] as? [String: String])?["name"])
-            guard !["config", "help", "take-over"].contains(flag), !flag.hasPrefix("no-") else {
+            guard !["config", "help", "moved", "rolled-back", "take-over"].contains(flag),
+                !flag.hasPrefix("no-")
+            else {
                 continue
             }
             let isFlag = option["kind"] as? String == "flag"

@@ -91,7 +91,7 @@ struct CommandAuditTests {
         try await Task.sleep(for: .milliseconds(1_500))
         let early = try await note(server, folder, "early.note")
         _ = try await server.stop()
-        try FileManager.default.copyItem(atPath: data, toPath: folder.path + "/copy")
+        try Snapshot.take(of: data, to: folder.path + "/copy")
         // One history …
         server = try await RunningServer.start(data)
         for _ in 0..<3 { _ = try await server.client().send("POST", "/fhir/Patient", body) }

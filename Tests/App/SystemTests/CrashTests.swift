@@ -32,6 +32,8 @@ struct CrashTests {
         server = try await RunningServer.start(folder.path + "/older")
         let missed = try await writer.acknowledged.problems(try await server.client())
         #expect(missed.count == 7, "\(missed)")
+        // The node has noticed that it is a copy.
+        try await server.client().wait("/readyz", for: "records may be missing")
     }
 
     /// The very first start may die anywhere; the next one founds a network or opens the one that

@@ -35,6 +35,23 @@ import Testing
             let sent = try await ChildProcess(Self.client, arguments).result(timeoutSeconds: 120)
             #expect((1...count).allSatisfy { sent.stdout.contains("MSA|AA|M\($0)") }, "\(sent)")
         }
+        // The node cannot sign with a locked wallet. It starts, and an administrator does.
+        let secret = ["CAIRN_PASSPHRASE": "a long passphrase"]
+        let locked = try await RunningServer.start(
+            folder.path + "/locked",
+            arguments: ["--mllp-listen", "127.0.0.1:\(port)", "--passphrase"], environment: secret)
+        let hint = /cairn (person enrol --person \w+ --role nurse)/
+        try await Network.eventually("it names the command") {
+            (locked.stderr.contains(hint), locked.stderr)
+        }
+        let command = try #require(locked.stderr.firstMatch(of: hint)).1
+        let enrolled = try await CairnBinary.run(
+            command.split(separator: " ").map(String.init)
+                + ["--server", locked.url, "--wallet", locked.wallet], environment: secret)
+        try #require(enrolled.exit == 0, "\(enrolled)")
+        try await send()
+        #expect(try await locked.stop().exit == 0)
+
         let first = try await start()
         try await send()
         try await first.kill()

@@ -61,7 +61,7 @@ struct NetworkCheatTests {
         try await network.agree()
         _ = try await network.hospital.stop()
         let copy = network.folder.path + "/copy"
-        try FileManager.default.copyItem(atPath: network.hospitalData, toPath: copy)
+        try Snapshot.take(of: network.hospitalData, to: copy)
         try await network.startHospital()
         let fork = try await height(network.hospital)
         try await write(network.hospital, after)

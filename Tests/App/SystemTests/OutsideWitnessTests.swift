@@ -148,7 +148,7 @@ struct OutsideWitnessTests {
         try await log.write()
         _ = try await log.node.stop()
         let copy = log.folder.path + "/older"
-        try FileManager.default.copyItem(atPath: log.nodeData, toPath: copy)
+        try Snapshot.take(of: log.nodeData, to: copy)
         try await log.startNode()
         try await log.write(4)
         let honest = try await log.witnessed(atLeast: try await log.leaves())

@@ -21,7 +21,7 @@ struct OwnLogTests {
         let network = try await Network.pair { data in
             let alone = try await RunningServer.start(data, arguments: ["--member", "Hospital"])
             _ = try await alone.stop()
-            try FileManager.default.copyItem(atPath: data, toPath: before)
+            try Snapshot.take(of: data, to: before)
         }
         let keys = try await network.hospital.run(["network", "keys"])
         #expect(keys.exit == 0 && keys.stdout.split(separator: "\n").count == 2, "\(keys)")

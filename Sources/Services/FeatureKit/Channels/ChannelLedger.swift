@@ -67,7 +67,8 @@ package final class ChannelLedger: Sendable {
         self.clock = clock
         restored = try RestoredLedger(
             directory, identity, reader.directory, creator: creator,
-            mayHaveGrown: configuration.listensToPeers)
+            mayHaveGrown: configuration.listensToPeers,
+            mayBeOlder: configuration.mayBeOlder && configuration.listensToPeers)
         let (ordering, queue) = try Self.ordering(
             isLeader: identity.isLeader(creator: creator), tip: head.tip, state: state,
             forwarding: forwarding, clock: clock, isHeld: restored.isHeld)

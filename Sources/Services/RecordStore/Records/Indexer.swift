@@ -174,8 +174,7 @@ package final class Indexer: Sendable {
     private static let writtenElsewhere = NodeError(
         .damaged, "this node wrote a record whose keys are not in this data directory",
         hint: "if a copy of this directory is also running, stop it permanently; then, or if this "
-            + "is an older copy, create an empty file named restored in the directory and restart "
-            + "the node"
+            + "is an older copy, restart the node once with --rolled-back"
     )
 
     /// What the index holds of a version, from the vault.

@@ -98,8 +98,7 @@ struct ConsortiumForkTests {
             settings.arguments = second.serveArguments
             if misled.count == 2 {
                 settings.data += "-twin"
-                try FileManager.default.copyItem(
-                    atPath: member.settings.data, toPath: settings.data)
+                try Snapshot.take(of: member.settings.data, to: settings.data)
             }
             misled.append(MemberNode(name: member.name, settings))
         }

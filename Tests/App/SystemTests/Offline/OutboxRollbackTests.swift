@@ -17,7 +17,7 @@ struct OutboxRollbackTests {
         try await copy(outbox, to: aside("older"))
         try await write(version: 2)
         try await clinic.stop()
-        try await copy(data, to: aside("snapshot"))
+        try Snapshot.take(of: data, to: aside("snapshot"))
 
         try flipABit()
         try await expectRefusal("edited")

@@ -67,8 +67,9 @@ import Testing
     @Test func anEmptyMountPointStaysEmptyAndTheLogResumesWithoutASnapshot() async throws {
         let site = try BackedUpNode(in: folder, to: folder.path + "/backup", ["--backup-wait"])
         try await site.node.start()
+        try await site.setUp()
         try await site.node.stop()
-        try FileManager.default.copyItem(atPath: site.data, toPath: site.data + ".old")
+        try Snapshot.take(of: site.data, to: site.data + ".old")
         try await site.node.start()
         try await site.setUp()
         let client = try await site.node.client()
@@ -103,9 +104,10 @@ import Testing
 
         try await site.destroy()
         try FileManager.default.moveItem(atPath: site.data + ".old", toPath: site.data)
-        try await site.node.start()
-        try await site.expect("backup", "newer backup than this data directory")
-        try await site.destroy()
+        let older = try await RunningServer.spawn(site.data).result(timeoutSeconds: 90)
+        #expect(older.exit != 0 && older.stderr.contains("a newer backup than"), "\(older)")
+        #expect(FileManager.default.fileExists(atPath: site.data + "/restored"))
+        try FileManager.default.removeItem(atPath: site.data)
         try await site.restore()
         for id in ["Patient/a", "Organization/probe"] {
             #expect(try await client.get("/fhir/\(id)").status == 200)
@@ -118,7 +120,11 @@ import Testing
         try await site.setUp()
         try await site.node.client().put(resource: "Patient/a")
         try await site.node.kill()
-        let without = try await RunningServer.start(site.data)
+        // The backup goes on without its option, until it is ended.
+        let unasked = try await RunningServer.start(site.data)
+        try await unasked.client().wait("/api/v1/checks", for: "s behind")
+        try await unasked.kill()
+        let without = try await RunningServer.start(site.data, arguments: ["--backup-to", "off"])
         try await without.client().wait("/api/v1/checks", for: "no more writes or erasures")
         try await Network.eventually("it is marked") {
             (try files(site.target).contains { $0.contains("/log/06/") }, "")

@@ -1,4 +1,4 @@
-import Backup
+@testable import Backup
 import CLIKit
 import ClientKit
 import FeatureKit
@@ -10,6 +10,7 @@ import NodeSupport
 @testable import NodeTestSupport
 import Proofs
 import RecordStore
+import Replication
 import Synchronization
 import Testing
 
@@ -85,14 +86,15 @@ struct RestoredFollowerTests {
         #expect(report.findings.count { $0.reason.contains("is lost") } == 2)
     }
 
-    /// Neither a machine snapshot nor a second running copy is marked as restored.
+    /// The node opens the copy unexamined here, as it would a machine's snapshot.
     @Test func rolledBackFolderStopsTheNodeWithARecoveryHint() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.stopSecond()
         let data = nodes.directory
         let copy = nodes.folder.path + "/copy"
-        try FileManager.default.copyItem(atPath: data.path, toPath: copy)
+        try copiesAreToldFromTheOriginal(data, copy)
+        try anOrderingNodeAsksAfterABoot(nodes.first, hearing: nodes.node.identity.member)
         try await nodes.startSecond()
         try await nodes.connect()
         let lost = try required(
@@ -107,15 +109,59 @@ struct RestoredFollowerTests {
         try await nodes.startSecond()
         let work = nodes.second.withLock { $0.work }
         let ended = await #expect(throws: NodeError.self) { try await work.value }
-        #expect(ended?.hint?.contains("an empty file named restored") == true)
+        #expect(ended?.hint?.contains("--rolled-back") == true)
         try nodes.node.close()
-        try Data().write(to: URL(filePath: data.restored))
+        try FolderPlace.markAsRestored(data, features: Installation.current)
+        #expect(FileSystem.exists(data.accessRestored))
         try await nodes.startSecond()
         try await TwoNodes.eventually("it has caught up") { nodes.node.sealedRecords == nil }
         await #expect { try await nodes.node.patient(lost) } throws: {
             ($0 as? NodeError)?.code == .notFound
         }
         try await nodes.stop()
+    }
+
+    private func copiesAreToldFromTheOriginal(_ data: DataDirectory, _ copy: String) throws {
+        let files = FileManager.default
+        #expect(try FolderPlace.examine(data) == .original)
+        FolderPlace.bind(data)
+        try files.moveItem(atPath: data.path, toPath: copy)
+        #expect(try FolderPlace.examine(DataDirectory(copy)) == .original)
+        try files.moveItem(atPath: copy, toPath: data.path)
+
+        // What a change of owner, a mount that numbers its inodes anew, and a boot each change.
+        let path = FolderPlace.path(in: data)
+        let noted = try JSONDecoder().decode(
+            FolderPlace.self, from: Data(contentsOf: URL(filePath: path)))
+        let changes: [(WritableKeyPath<FolderPlace, String>, FolderPlace.Finding)] = [
+            (\.changed, .original), (\.inode, .original), (\.mount, .mayBeOlder),
+        ]
+        for (field, expected) in changes {
+            var other = noted
+            other[keyPath: field] = "other"
+            try JSONEncoder().encode(other).write(to: URL(filePath: path))
+            #expect(try FolderPlace.examine(data) == expected)
+        }
+        try files.copyItem(atPath: data.path, toPath: copy)
+        #expect(try FolderPlace.examine(DataDirectory(copy)) == .copy)
+    }
+
+    private func anOrderingNodeAsksAfterABoot(_ leader: TestNode, hearing member: Identifier) throws
+    {
+        func start() throws -> RestoredLedger {
+            try RestoredLedger(
+                leader.directory, leader.node.identity, leader.node.peers, mayBeOlder: true)
+        }
+        let answered = try start()
+        #expect(answered.problem != nil && !answered.isBehind)
+        #expect(try answered.heard(member, at: 0) && answered.problem == nil)
+        let unanswered = try start()
+        #expect(unanswered.stopAsking() && unanswered.problem == nil)
+        let overtaken = try start()
+        try overtaken.hold()
+        #expect(!overtaken.stopAsking() && overtaken.isHeld)
+        #expect(try FolderPlace.examine(leader.directory) == .copy)
+        try FileSystem.remove(leader.directory.restored)
     }
 
     /// Also where the backup was out of reach when something was erased: the ledger knows of it.

@@ -79,13 +79,8 @@ package struct RestoreDraft {
         _ point: RestorePoint, from backup: String?, _ participants: [any BackupParticipant.Type],
         _ mode: RestoreMode
     ) throws {
-        try Witness.noteRestore(directory.witness)
-        try AccessLog.noteRestore(directory)
-        let node = try NodeIdentity.open(directory).node.bytes.field
-        for participant in participants {
-            try participant.didRestore(directory, from: backup, of: node)
-        }
-        for ledger in try [directory] + directory.channelNames().map(directory.channel) {
+        try directory.noteRestore(from: backup, participants)
+        for ledger in try directory.ledgerFolders() {
             try FileSystem.writePrivate(Array("\(point.timeMs)\n".utf8), to: ledger.restored)
         }
         try FileSystem.writePrivate(canonicalJSON(point), to: RestorePoint.path(in: directory))

@@ -1,7 +1,7 @@
 package import CairnKit
 
-/// Starts a continuous backup at a running node that has none, in a folder that is chosen in the
-/// console. Later starts use that folder too, until `--backup-to` names another target.
+/// The target of the continuous backup, which later starts use until the operator names another or
+/// ends it. At a running node that has none, a folder can be chosen in the console.
 package final class BackupChoice: BackgroundWorker {
     private enum Stage: Sendable {
         case open, starting, started
@@ -11,7 +11,9 @@ package final class BackupChoice: BackgroundWorker {
     private unowned let node: CairnNode
     private let stage = Watched(Stage.open)
 
-    private static let pathBytesMax = 4_096
+    /// Room for a path, or a URL with one.
+    private static let bytesMax = 8_192
+    private static let waitLine = "\nwait"
 
     private init(_ node: CairnNode) { self.node = node }
 
@@ -20,17 +22,23 @@ package final class BackupChoice: BackgroundWorker {
         node.services.add(BackupChoice(node), as: (any BackgroundWorker).self)
     }
 
-    /// The folder that was chosen earlier.
-    package static func folder(of directory: DataDirectory) throws -> String? {
-        guard FileSystem.exists(file(in: directory)) else { return nil }
-        let bytes = try FileSystem.read(file(in: directory), limitBytes: pathBytesMax)
-        return String(decoding: bytes, as: UTF8.self)
+    /// What was chosen last; `nil` if the node has no backup.
+    package static func last(of directory: DataDirectory) throws -> (target: String, waits: Bool)? {
+        try FileSystem.readIfPresent(file(in: directory), limitBytes: bytesMax).map { bytes in
+            let text = String(decoding: bytes, as: UTF8.self)
+            let waits = text.hasSuffix(waitLine)
+            return (String(text.dropLast(waits ? waitLine.count : 0)), waits)
+        }
     }
 
-    /// Forgets a chosen folder that is no longer the target.
-    package static func forget(in directory: DataDirectory, unless target: BackupLocation) throws {
-        guard let folder = try folder(of: directory), folder != target.name else { return }
-        try FileSystem.remove(file(in: directory))
+    /// Keeps a plan for later starts, or with `nil` ends the backup.
+    package static func keep(_ plan: BackupPlan?, in directory: DataDirectory) throws {
+        let last = try last(of: directory)
+        // A node must start on a full disk too.
+        guard last?.target != plan?.location.target || last?.waits != plan?.waits else { return }
+        guard let plan else { return try FileSystem.remove(file(in: directory)) }
+        let text = plan.location.target + (plan.waits ? waitLine : "")
+        try FileSystem.writePrivate(Array(text.utf8), to: file(in: directory))
     }
 
     private static func file(in directory: DataDirectory) -> String {
@@ -51,7 +59,7 @@ package final class BackupChoice: BackgroundWorker {
             return true
         }
         guard isFirst else { throw NodeError(.conflict, "this node has a backup already") }
-        let file = Self.file(in: node.configuration.directory)
+        let directory = node.configuration.directory
         do {
             let plan = try BackupPlan(
                 target: folder, keyFile: nil, waits: false, keepDays: nil, takesOver: false)
@@ -59,11 +67,11 @@ package final class BackupChoice: BackgroundWorker {
             guard bases.allSatisfy({ node.identity.node.bytes.starts(with: $0.node) }) else {
                 throw NodeError(.conflict, "this folder holds another node's backup")
             }
-            try FileSystem.writePrivate(Array(plan.location.name.utf8), to: file)
+            try Self.keep(plan, in: directory)
             try await ContinuousBackup.enable(at: node, plan) {}
         } catch {
             stage.change { $0 = .open }
-            try FileSystem.remove(file)
+            try Self.keep(nil, in: directory)
             throw error
         }
         stage.change { $0 = .started }

@@ -75,6 +75,8 @@ final class TargetClaim: Sendable {
     /// Another copy of this node is the owner.
     struct InUse: Error {
         let error: NodeError
+        /// Whether the target has later writes than this directory, which once wrote to it.
+        var isAhead = false
     }
 
     private let location: BackupLocation
@@ -149,15 +151,19 @@ final class TargetClaim: Sendable {
         }
         guard isOwn || state.history.marks.legacySeries.contains(newest),
             try await committedHeight(state) <= (hasBegun.load(ordering: .relaxed) ? .max : height)
-        else { throw refusal("a newer backup than this data directory") }
+        else {
+            let newer = refusal("a newer backup than this data directory")
+            guard own.begun != nil else { throw newer }
+            throw InUse(error: newer, isAhead: true)
+        }
         if let beat = state.heartbeat?.beat, isOwn, beat.place != place {
             try await requireSilence(state, for: Heartbeat.silence, willWait)
         }
         return (state, isOwn)
     }
 
-    /// Checks at startup that no other copy of this node uses the target. A target that hangs or
-    /// fails does not prevent the start.
+    /// Checks at startup that no other copy of this node uses the target, or has gone on beyond
+    /// this one. A target that hangs or fails does not prevent the start.
     ///
     /// - Throws: `InUse`.
     func requireNoOtherOwner(_ willWait: @escaping @Sendable () -> Void) async throws {
@@ -168,7 +174,11 @@ final class TargetClaim: Sendable {
             _ = try await withTimeout(Heartbeat.silence + BackupPlan.checkTime) {
                 try await self.examine(waiting: willWait)
             }
-        } catch  where !(error is InUse) {
+        } catch let inUse as InUse {
+            // If the operator goes on with this directory, it starts as a restored one.
+            if inUse.isAhead { try directory.noteOlderLedger() }
+            throw inUse
+        } catch {
             FailureLog.note("reading the backup's target", error)
         }
     }
