@@ -2,6 +2,7 @@ import Contracts
 import FHIR
 import FeatureKit
 import Identity
+import LedgerCore
 @testable import NodeTestSupport
 import RecordStore
 import Testing
