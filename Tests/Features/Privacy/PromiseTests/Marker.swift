@@ -44,7 +44,7 @@ struct Marker: Hashable, CustomStringConvertible {
             texts.compactMap { Int(String(decoding: $0.suffix(digits), as: UTF8.self)) })
     }
 
-    private static func places(of needle: [UInt8], in bytes: [UInt8]) -> [Int] {
+    static func places(of needle: [UInt8], in bytes: [UInt8]) -> [Int] {
         bytes.withUnsafeBytes { buffer in
             guard let base = buffer.baseAddress else { return [] }
             var places = [Int]()

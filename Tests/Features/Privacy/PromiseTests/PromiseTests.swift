@@ -10,6 +10,7 @@ import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
 import SearchIndex
+import TestSupport
 import Testing
 
 /// Consent, labels, the access log, erasure, backup and failover hold for every feature's data.
@@ -50,6 +51,8 @@ import Testing
             }
             // The notes and files that the features have written go only once they are ticked.
             try await story.share()
+            var random = SeededGenerator(announcing: "everyStepHoldsAtEveryRoute")
+            let signed = try await story.actAtRandom(&random)
             try await story.takeStock()
             try expectEveryKindOfPrivateRecord(story)
             #expect(story.paths.filter { Sweep.route(of: $0) == nil } == [])
@@ -58,6 +61,7 @@ import Testing
                 let sweep = Sweep(client: HTTPClient(configuration: configuration))
                 do {
                     try await story.check(sweep)
+                    if step == .objection { try await story.expectUnlinked(signed) }
                 } catch {
                     Issue.record(error, "\(step)")
                 }
