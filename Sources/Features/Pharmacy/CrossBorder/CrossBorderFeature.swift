@@ -1,6 +1,7 @@
 import Bridges
 package import CairnKit
 import CrossBorderContract
+import Prescriptions
 
 /// Lets a pharmacy dispense and bill a prescription of a bridged network.
 package enum CrossBorderFeature: NodeFeature, NoticeKindProvider, ContractProvider {
@@ -22,5 +23,7 @@ package enum CrossBorderFeature: NodeFeature, NoticeKindProvider, ContractProvid
         context.services.add(
             RecallService(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
             (any RecordNoticeSource).self)
+        context.services.add(
+            FillLedger(records: context.records, side: .request), as: (any PackRequestSource).self)
     }
 }

@@ -48,7 +48,7 @@ import Testing
     }
 }
 
-private struct Trip {
+struct Trip {
     let home, abroad: TestNetwork
     let ada, doctor, local, officer, foreign: TestPerson
 
@@ -316,6 +316,7 @@ private struct Trip {
     }
 
     func releasing(pack: String) async throws {
+        try await holding(pack: pack)
         let token = try await prescribe("stuck")
         try await misdirectRelay()
         try await dispense(token, "30", ["wait": 1, "pack": pack]).has(409, "did not arrive")
@@ -351,7 +352,7 @@ private struct Trip {
 }
 
 extension TestPerson {
-    fileprivate func ask(_ path: String, _ body: [String: Any] = [:], key: String? = nil)
+    func ask(_ path: String, _ body: [String: Any] = [:], key: String? = nil)
         async throws -> TestReply
     {
         let json = String(decoding: try JSONSerialization.data(withJSONObject: body), as: UTF8.self)
@@ -362,7 +363,7 @@ extension TestPerson {
 extension TestReply {
     /// Expects a status and some words.
     @discardableResult
-    fileprivate func has(
+    func has(
         _ wanted: Int, _ parts: String..., at place: SourceLocation = #_sourceLocation
     ) -> TestReply {
         let isRight = status == wanted && parts.allSatisfy { text.contains($0) }

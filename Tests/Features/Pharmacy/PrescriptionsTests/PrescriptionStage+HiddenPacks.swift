@@ -1,6 +1,5 @@
 import Contracts
 import FHIR
-import FeatureKit
 import Foundation
 import LedgerCore
 import LedgerRuntime
@@ -10,6 +9,7 @@ import SupplyChainContract
 import TestSupport
 import Testing
 
+@testable import FeatureKit
 @testable import NodeTestSupport
 @testable import Prescriptions
 
@@ -115,6 +115,13 @@ extension PrescriptionStage {
         }
 
         try await net.pass(days: 42)
+        // A backup from before the fills has no notes.
+        for store in net[1].node.services[FeatureStores.self].folders
+        where store.declaration == HandedPacks.declaration {
+            for name in try store.names() { try store.change(name) { nil } }
+        }
+        #expect(try await verdict(rare, at: 1) == "genuine")
+        try net[1].pharmacy.handedPacks.rebuild()
         try await net[1].pharmacy.handedPacks.report()
         try await net.agree()
         for code in handed {
@@ -144,14 +151,18 @@ extension PrescriptionStage {
                 HandedPacks.Due(
                     pack: Identifier(using: &random),
                     product: products[Int.random(in: products.indices, using: &random)],
-                    prescription: .sha256([UInt8.random(in: 0..<12, using: &random)]))
+                    prescription: .sha256([UInt8.random(in: 0..<12, using: &random)]),
+                    isExpiring: Int.random(in: 0..<20, using: &random) == 0)
             }
             let reported = Set(HandedPacks.reportable(due))
-            guard !reported.isEmpty else { continue }
+            let expiring = due.filter(\.isExpiring).map(\.pack)
+            #expect(reported.isSuperset(of: expiring))
+            guard reported.count > expiring.count else { continue }
             reports += 1
             let shown = Dictionary(
-                grouping: due.filter { reported.contains($0.pack) }, by: \.product)
-            #expect(shown.count >= 5)
+                grouping: due.filter { reported.contains($0.pack) }, by: \.product
+            ).filter { !$0.value.allSatisfy(\.isExpiring) }
+            #expect(shown.count + expiring.count / 5 >= 5)
             #expect(shown.values.allSatisfy { Set($0.map(\.prescription)).count >= 5 })
         }
         #expect((20..<180).contains(reports))

@@ -1,6 +1,7 @@
 import BridgesContract
 import CairnKit
 import CrossBorderContract
+import Prescriptions
 import SupplyChainContract
 
 /// This member's requests, or its locks.
@@ -64,6 +65,18 @@ struct FillLedger: Sendable {
         let bridge = try records.state.overlay.bridge(network)
         let name = bridge?.members.first { $0.id == other }?.name
         return "\(name ?? "A former member")@\(bridge?.name ?? "")"
+    }
+}
+
+extension FillLedger: PackRequestSource {
+    /// A request ends by the time of a block, which may lag behind this node's clock.
+    private static let lagMs = Duration.minutes(5).ms
+
+    func requestedPacks(atMs nowMs: UInt64) throws -> Set<Identifier> {
+        let open = try all().filter {
+            $0.fill.stage == .pending && nowMs <= $0.fill.untilMs + Self.lagMs
+        }
+        return Set(open.compactMap { Identifier($0.fill.pack) })
     }
 }
 

@@ -1,7 +1,14 @@
-import CairnKit
+package import CairnKit
 import PrescriptionsContract
 import SupplyChain
 import SupplyChainContract
+
+/// Knows the packs that this member has asked to dispense by another contract, whose answer is
+/// still to come.
+package protocol PackRequestSource: Sendable {
+    /// Those that may still leave the stock at a time.
+    func requestedPacks(atMs nowMs: UInt64) throws -> Set<Identifier>
+}
 
 /// The packs that this member has handed over on prescription.
 ///
@@ -19,7 +26,11 @@ struct HandedPacks: Sendable {
     struct Due {
         let pack, product: Identifier
         let prescription: Digest
+        /// Whether it expires too soon to wait for a later report.
+        let isExpiring: Bool
     }
+
+    private enum Job { case rebuild, report }
 
     static let declaration = StoreDeclaration("handed-packs")
     /// A report has at least so many products, each from at least so many prescriptions.
@@ -30,16 +41,21 @@ struct HandedPacks: Sendable {
     private static let settledMs = PrescriptionContract.undoMs + Duration.days(1).ms
     /// How long a pack waits for its fill: longer than the window of a node's transaction.
     private static let waitingMs = Duration.minutes(5).ms
+    /// How long the note of a pack that cannot be reported outlasts its expiry. By then the key of
+    /// its fill's memo is gone too.
+    private static let keptMs = Duration.days(400).ms
     private static let reportPause = Duration.seconds(3_600)
 
     private let ledger: PrescriptionLedger
     private let packs: SupplyChain
+    private unowned let services: FeatureServices
     private let notes: FeatureStore<Note>
-    private let jobs: RetryQueue<Bool>
+    private let jobs: RetryQueue<Job>
 
     init(_ ledger: PrescriptionLedger, _ context: NodeContext) throws {
         self.ledger = ledger
         packs = context.services[SupplyChain.self]
+        services = context.services
         notes = try FeatureStore(Self.declaration, context)
         jobs = RetryQueue("pack-reports", context.services)
     }
@@ -80,6 +96,14 @@ struct HandedPacks: Sendable {
     func take(_ scans: [ScannedPack], for fill: Identifier) async throws -> RefusalReason? {
         try await packs.withStock(on: scans.map(\.ledger)) {
             let nowMs = ledger.nowMs
+            for source in services.all((any PackRequestSource).self) where !scans.isEmpty {
+                guard try source.requestedPacks(atMs: nowMs).isDisjoint(with: scans.map(\.token))
+                else {
+                    throw NodeError(
+                        .conflict, "nothing was dispensed; a cross-border dispense holds this pack",
+                        hint: "take another pack, or wait until that dispense is decided")
+                }
+            }
             for scan in scans {
                 let pack = scan.token
                 var trial = packs.sharedState(of: scan.ledger)
@@ -112,11 +136,28 @@ struct HandedPacks: Sendable {
         }
     }
 
-    /// Those of the packs that hide each other in one report. The others wait for a later one.
+    /// Notes the packs of all fills again, since a backup of any age may have been restored.
+    func rebuild() throws {
+        var ids = [Identifier]()
+        let nowMs = ledger.nowMs
+        try ledger.forEachFill { id, fill in
+            if fill.atMs + Self.keptMs >= nowMs { ids.append(id) }
+        }
+        for id in ids {
+            guard let fill = try ledger.fill(id),
+                let memo = FillMemo(decrypting: fill.memo, of: id, records)
+            else { continue }
+            try restore(memo.packs, of: id, fill)
+        }
+    }
+
+    /// Those of the packs that hide each other in one report. The others wait for a later one, but
+    /// only until shortly before they expire, a time that says nothing of their fills.
     static func reportable(_ due: [Due]) -> [Identifier] {
         let products = Dictionary(grouping: due, by: \.product).values
             .filter { Set($0.map(\.prescription)).count >= crowd }
-        return products.count >= crowd ? products.joined().map(\.pack) : []
+        let hidden = products.count >= crowd ? products.joined().map(\.pack) : []
+        return Array(Set(hidden + due.filter(\.isExpiring).map(\.pack)))
     }
 
     /// Drops obsolete notes, and makes the reports that are due.
@@ -135,17 +176,22 @@ struct HandedPacks: Sendable {
     /// dispensed is not reported, since no scan finds it genuine.
     private func due(in state: StateOverlay) throws -> [Due] {
         let nowMs = ledger.nowMs
+        let beganMs = nowMs - nowMs % Self.periodMs
         var due = [Due]()
         for (token, note) in try notes.all() {
             guard let takenMs = try takenMs(token, note),
-                takenMs + Self.settledMs < nowMs - nowMs % Self.periodMs,
+                takenMs + Self.settledMs < beganMs,
                 let fill = try ledger.fill(note.fill), let prescription = Digest(fill.prescription),
                 let pack = try state.pack(token), let lot = try state.lot(pack.lot),
                 let product = Identifier(lot.product),
                 PackVerdict(pack, lot, nowMs: nowMs) == .genuine,
                 Identifier(pack.holder) == ledger.access.member, pack.shipment.isEmpty
             else { continue }
-            due.append(Due(pack: token, product: product, prescription: prescription))
+            let later = PackVerdict(pack, lot, nowMs: beganMs + 2 * Self.periodMs)
+            due.append(
+                Due(
+                    pack: token, product: product, prescription: prescription,
+                    isExpiring: later == .expired))
         }
         return due
     }
@@ -154,8 +200,12 @@ struct HandedPacks: Sendable {
     private func isObsolete(_ token: Identifier, _ note: Note) throws -> Bool {
         let blockMs = records.committer.engine.head.tip.timeMs
         guard try takenMs(token, note) != nil else { return note.atMs + Self.settledMs < blockMs }
-        guard let pack = try entry(of: token) else { return false }
-        return pack.status != .active && pack.statusMs + Self.settledMs < blockMs
+        let oldMs = blockMs - min(blockMs, Self.keptMs)
+        guard let pack = try entry(of: token) else { return note.atMs < oldMs }
+        guard pack.status == .active else { return pack.statusMs + Self.settledMs < blockMs }
+        return try packs.tradingLedgers()
+            .compactMap { try packs.sharedState(of: $0).lot(pack.lot) }
+            .contains { ExpiryDate(day: $0.expiryDay).daysLeft(atMs: oldMs) < 0 }
     }
 }
 
@@ -170,9 +220,13 @@ extension HandedPacks: HandOverSource {
 
 extension HandedPacks: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
-        await jobs.run(startingWith: [true]) { job in
-            if environment.servesRecords() { try await report() }
-            jobs.add(job, after: Self.reportPause)
+        await jobs.run(startingWith: [.rebuild]) { job in
+            guard environment.servesRecords() else {
+                throw NodeError(.unavailable, "this node has yet to catch up with the ledger")
+            }
+            if job == .rebuild { try rebuild() }
+            try await report()
+            jobs.add(.report, after: Self.reportPause)
         }
     }
 }

@@ -127,7 +127,9 @@ struct CounterHandler: RouteHandler {
             fill.terms = terms.bytes.field
             fill.waitMs = UInt32(Duration.seconds(seconds).ms)
             if let pack = try supply.pack { fill.pack = pack.token.bytes.field }
-            isNew = try await submit(.request(fill), id)
+            isNew = try await counter.holding(packOf: supply) {
+                try await submit(.request(fill), id)
+            }
             notes = check
             let lock = PharmacyCall.Request.lock(
                 record: token.record, proof: proof(token), id: id, supply: supply)

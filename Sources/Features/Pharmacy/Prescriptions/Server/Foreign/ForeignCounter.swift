@@ -63,6 +63,18 @@ package struct ForeignCounter: Sendable {
         return scan.check.code
     }
 
+    /// Submits the request for a supply while no fill can take its pack.
+    package func holding(packOf supply: ForeignSupply, _ submit: () async throws -> Bool)
+        async throws -> Bool
+    {
+        guard let code = supply.code else { return try await submit() }
+        let pharmacy = handler.pharmacy
+        return try await pharmacy.packs.withStock(on: [pharmacy.locate(pack: code).ledger]) {
+            _ = try verify(code)
+            return try await submit()
+        }
+    }
+
     private func check(_ supply: Supply?) async throws -> DispenseCheck {
         var check = try await handler.check(redeemed, token, supply)
         check.report.notChecked.append(
