@@ -328,7 +328,8 @@ let features = [
     Feature(.fhir, "BulkExport"),
     Feature(.fhir, "BulkImport", settings: unoptimised),
     Feature(
-        .fhir, "FHIROperations", [.tests], testsUse: ["BulkExport", "Care", "PatientHome", "Views"]),
+        .fhir, "FHIROperations", [.tests],
+        testsUse: ["BulkExport", "Care", "IntakeQueue", "PatientHome", "Views"]),
     Feature(
         .fhir, "Profiles", uses: ["Terminology"], [.embedded, .tests],
         testsUse: ["AdminCLI", "FHIROperations", "LocalEtcd", "Replicas"], settings: strict),

@@ -72,7 +72,7 @@ extension AccessControl {
         guard let caller = try author(person, evidence: .zero) else { return nil }
         var reader = try reader(
             AccessRequest(caller, purpose: .treat, workstation: ""), trail(), records)
-        reader.environment.needsRelationship = false
+        reader = reader.beyondTreatingTeam
         // Ignore a current suspension: they had access when they wrote.
         reader.steps = AccessStep.allCases
         return reader
@@ -85,7 +85,7 @@ extension AccessControl {
             evidence: .zero)
         var reader = try reader(
             AccessRequest(caller, purpose: .treat, workstation: ""), trail(), records)
-        reader.environment.needsRelationship = false
+        reader = reader.beyondTreatingTeam
         reader.steps = AccessStep.allCases
         return reader.withoutRoleLimits()
     }

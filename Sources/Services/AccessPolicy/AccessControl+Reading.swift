@@ -34,15 +34,19 @@ extension AccessControl {
         let mayHide =
             environment.needsRelationship || !environment.restricted.isEmpty || rules.mayForbid
             || !request.unseen.isEmpty || environment.limitsRoles && RoleLimits.apply(to: caller)
+        let hidesUnknown =
+            try !environment.needsRelationship && recordsAwaitingPatients(atMost: 1) > 0
+            && !reachesAllPatients(request)
         let seesAll =
             caller.member == member && caller.isStaff && request.caller.scope == nil && !mayHide
-            && !shares.hasHadCopies && !isHeld
+            && !shares.hasHadCopies && !isHeld && !hidesUnknown
         var reader = RecordReader(
             request: request, records: records, access: self, trail: trail, caller: caller,
             environment: environment, moment: moment, seesAll: seesAll, mayHide: mayHide,
             leaseError: hasCopies ? try silence() : nil,
             sensitiveLeaseError: hasCopies ? try silence(isSensitive: true) : nil,
             steps: isHeld ? [.scope, .emergency] : AccessStep.allCases)
+        reader.hidesUnknown = hidesUnknown
         if let client = request.caller.scope?.client, rules.mayForbid {
             reader.isApplication = try !isTreatment(Receiver(.application, client))
         }
@@ -57,6 +61,17 @@ extension AccessControl {
             environment.needsNaming = false
         }
         return environment
+    }
+
+    /// Whether somebody does a privacy officer's work at this member. The administrators stand in
+    /// where it has no officer, or only the person whom a matter is about.
+    package func actsAsOfficer(_ caller: Caller, about person: Identifier? = nil) throws -> Bool {
+        guard caller.member == member, caller.person != person else { return false }
+        guard !caller.holds(.privacyOfficer) else { return true }
+        return try caller.holds(.administrator)
+            && !PeopleDirectory(state: state).staff(and: []).contains {
+                $0.member == member && $0.knownRoles.contains(.privacyOfficer) && $0.id != person
+            }
     }
 
     /// Interfaces and service accounts are on no treating team, and a sole clinician is on all.

@@ -45,6 +45,7 @@ package final class AccessControl: Sendable {
     package let waitingWork = WaitingWork()
     let openings = ChartOpenings()
     let soleClinician: SoleClinician
+    let unknownPatients = UnknownPatients()
     /// Rate limiter for key and membership changes.
     let governing = Mutex(RateLimiter())
     package let clock: @Sendable () -> UInt64
@@ -271,6 +272,9 @@ package final class AccessControl: Sendable {
                     : waitingWork.basis(
                         for: subject, caller.person, holding: caller.roles, nowMs: clock()))
         else { return nil }
+        if source == OpeningReason.joinedBasis {
+            openings.noteJoining(subject, by: caller.person, nowMs: clock())
+        }
         var provision = AccessRule.Provision(.people([caller.person]))
         // Classes that the member restricts were refused in an earlier step.
         provision.sensitivity = .all

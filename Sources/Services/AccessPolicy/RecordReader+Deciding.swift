@@ -51,7 +51,7 @@ extension RecordReader {
         guard found.row.type == "Binary" else {
             let data = filed(found.data)
             let own =
-                try mayHide && data.subject == nil && found.isUnfiled
+                try (mayHide || hidesUnknown) && data.subject == nil && found.isUnfiled
                 ? decide(unfiled: found, operation) : decide(data, operation)
             return (
                 try sourceRefusal(of: found, operation, despite: own) ?? own, found.data.subject

@@ -23,10 +23,13 @@ extension RecordReader {
             return RoleMark.isWritten(by: caller.person, entries) ? own : refusal
         }
         while let row = pending.popLast() {
-            if environment.needsRelationship, try !index.patientIdentifiers(of: row).isEmpty {
+            if environment.needsRelationship || hidesUnknown,
+                try !index.patientIdentifiers(of: row).isEmpty
+            {
                 var data = found.data
                 data.subject = row.record
-                let decision = try reader.decide(data, operation)
+                let decision = try reader.decide(
+                    data, operation, needsRelationship: hidesUnknown ? true : nil)
                 if !decision.isPermitted { return try unlessAuthor(decision) }
             }
             for source in try index.found(filingSources: index.filingSources(of: row))

@@ -64,7 +64,7 @@ extension RecordReader {
             // Copies depend on their shares, and files on the records that reference them.
             let isLabelled =
                 found.data.share == nil && row.type != "Binary" && found.row.followedUp == nil
-                && !(mayHide && found.isUnfiled)
+                && !((mayHide || hidesUnknown) && found.isUnfiled)
             let known = isLabelled ? filter.verdicts.withLock { $0[label] } : .byRecord
             if known == .all(true) { return true }
             if known != .byRecord, try isOwnEntry(found.row) { return try mayRead(found) }

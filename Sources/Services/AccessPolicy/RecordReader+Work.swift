@@ -57,6 +57,7 @@ extension RecordReader {
     package var beyondTreatingTeam: RecordReader {
         var reader = self
         reader.environment.needsRelationship = false
+        reader.hidesUnknown = false
         return reader
     }
 

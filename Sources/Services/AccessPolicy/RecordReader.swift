@@ -37,6 +37,8 @@ package struct RecordReader: Sendable {
     let seesAll: Bool
     /// Whether some of this member's own records may be hidden from some of its staff.
     let mayHide: Bool
+    /// Whether records wait for an unknown patient, and are closed although all charts are open.
+    var hidesUnknown = false
     /// Why copies are unavailable without a quorum lease; `nil` if readable, or there are none.
     let leaseError: NodeError?
     /// The same for sensitive copies, whose lease expires sooner.

@@ -4,7 +4,7 @@ import SearchIndex
 /// Internal index entries on a record that has no patient yet: the identifiers by which it names
 /// one.
 enum PatientIdentifierMark {
-    private static let parameter = "cairn-patient-identifier"
+    fileprivate static let parameter = "cairn-patient-identifier"
 
     static func entries(of resource: JSONView, _ row: VersionRow) -> [SearchEntry] {
         // An import files its own Provenance and queue item.
@@ -28,6 +28,13 @@ extension RecordIndex {
     package func patientIdentifiers(of row: VersionRow) throws -> [(system: String?, value: String)]
     {
         PatientIdentifierMark.identifiers(in: try ask { try $0.entries(row.record) })
+    }
+
+    /// Some records of a type that name a patient by an identifier, and are not filed under her.
+    package func namingUnknownPatients(_ type: String, limit: Int) throws -> [FoundRecord] {
+        let naming = IndexClause.missing(parameter: PatientIdentifierMark.parameter, false)
+        return try rows(IndexQuery(type: type, clauses: [naming], limit: limit), in: .whole)
+            .filter { $0.isUnfiled && !$0.row.isPrivate }
     }
 
     /// This member's Patient that alone has one of these identifiers. Among merged duplicates, it

@@ -1,7 +1,7 @@
 import FHIR
 package import LedgerCore
 import SearchIndex
-import Synchronization
+package import Synchronization
 
 /// Records whose patient may have become known, because a record that they refer to has arrived or
 /// has changed its patient, or a Patient has the identifier that they name. The queue is in memory;
@@ -37,6 +37,8 @@ package final class UnfiledRecords: Sendable {
     fileprivate static let namingTypes = ["Bundle", "Group", "Schedule"]
 
     private let state = Mutex(State())
+    /// How many versions have named an unknown patient since the node started.
+    package let namings = Atomic(0)
 
     /// Starts or stops queueing. Only a member's primary works the queue off.
     package func watch(_ isWatched: Bool) {
@@ -102,6 +104,7 @@ package final class UnfiledRecords: Sendable {
         let row = version.row
         guard version.patient != nil else {
             let namesPatient = !PatientIdentifierMark.identifiers(in: version.entries).isEmpty
+            if namesPatient { namings.add(1, ordering: .releasing) }
             if namesPatient || !Self.sources(of: row, version.entries).isEmpty { add([row.record]) }
             return
         }

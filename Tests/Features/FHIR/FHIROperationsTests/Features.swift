@@ -7,6 +7,7 @@ import FHIROperations
 import Formulary
 import Inbox
 import Insurance
+import IntakeQueue
 import Orders
 import PatientHome
 import PatientIdentity
@@ -36,6 +37,7 @@ extension Trait where Self == InstalledFeatures {
             FormularyFeature.self,
             PrescriptionsFeature.self,
             InsuranceFeature.self,
+            IntakeQueueFeature.self,
             TerminologyFeature.self,
             BulkExportFeature.self,
             ViewsFeature.self,

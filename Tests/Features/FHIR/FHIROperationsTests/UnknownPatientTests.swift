@@ -9,8 +9,9 @@ import Testing
 
 /// Who reads a record that names a patient whom the member does not know.
 @Suite(.features) struct UnknownPatientTests {
-    @Test func onlyItsAuthorReadsItUntilThePatientArrives() async throws {
-        try await TestNetwork.$hasDefaultPolicy.withValue(true) {
+    @Test(arguments: [true, false])
+    func onlyItsAuthorReadsItUntilThePatientArrives(hasDefaultPolicy: Bool) async throws {
+        try await TestNetwork.$hasDefaultPolicy.withValue(hasDefaultPolicy) {
             try await TestNetwork.with(["Clinic"]) { network in try await story(network[0]) }
         }
     }
@@ -32,10 +33,14 @@ import Testing
             #expect(try await colleague.get("/fhir/\(type)/early").status == 404)
             #expect(try await colleague.find(type).isEmpty)
         }
+        for page in ["/home", "/intake"] {
+            #expect(try await colleague.get(page).shows("Records of unknown patients: 2"))
+        }
         try await member.put("Patient", "a", #","identifier":[\#(number)]"#)
         try #require(try await member.node.records.unfiled.settle(within: .seconds(60)))
         let opening = #"{"patient":"a","reason":"cover"}"#
         #expect(try await colleague.post("/api/v1/chart-openings", json: opening).status == 200)
         #expect(try await colleague.find("Observation").count == 1)
+        #expect(try await !colleague.get("/intake").shows("unknown patients"))
     }
 }

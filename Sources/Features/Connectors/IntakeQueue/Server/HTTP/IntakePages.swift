@@ -20,25 +20,43 @@ extension IntakeQueueFeature: PageContributor {
             for: handlers.reader(call).forQueue, atMost: limit
         )
         .count
-        guard count > 0 else { return nil }
+        var items = try WorkItem.awaitingPatients(handlers.node.access)
         let title =
             count == 1
             ? "1 import needs review"
             : "\(count)\(count == limit ? " or more" : "") imports need review"
-        let item = WorkItem(title, path: "/intake", detail: "Not yet in a patient's record")
-        return { $0.section("Intake queue", id: "intake") { $0.worklist([item], empty: "") } }
+        if count > 0 {
+            items.append(WorkItem(title, path: "/intake", detail: "Not yet in a patient's record"))
+        }
+        guard !items.isEmpty else { return nil }
+        return { [items] in
+            $0.section("Intake queue", id: "intake") { $0.worklist(items, empty: "") }
+        }
+    }
+}
+
+extension WorkItem {
+    /// One item that counts the records which name an unknown patient, if there are any.
+    fileprivate static func awaitingPatients(_ access: AccessControl) throws -> [WorkItem] {
+        let limit = IntakeHandler.itemsUsual
+        let count = try access.recordsAwaitingPatients(atMost: limit)
+        let item = WorkItem(
+            "Records of unknown patients: \(count)\(count == limit ? " or more" : "")",
+            path: "/patients", detail: "Each is filed once one Patient has its identifier")
+        return count > 0 ? [item] : []
     }
 }
 
 extension IntakeHandler {
     func queuePage() async throws -> Response {
         let (waiting, more) = try await waiting(atMost: Self.itemsUsual)
-        let items = waiting.map {
+        var items = try WorkItem.awaitingPatients(node.access)
+        items += waiting.map {
             WorkItem(
                 "\($0.title), \($0.origin)", path: "/intake/\($0.id)", detail: $0.reason,
                 badge: Local.day($0.receivedMs))
         }
-        return await page(title: "Intake queue") { html in
+        return await page(title: "Intake queue") { [items] html in
             html.paragraph(
                 "Messages, images and rows that are not yet in a patient's record, oldest first.",
                 style: "lead")
