@@ -168,6 +168,7 @@ package final class GatewayResponder: Sendable {
         case .otherMethod(let allowed): throw MethodNotAllowed(allowed: allowed)
         case .found(let route, let arguments):
             record.pattern = route.pattern
+            outcome = try outcome.map { try handlers.acting($0, on: route) }
             if let outcome {
                 try await admit(outcome, to: route, arguments, request.head, address, origin)
             }

@@ -60,6 +60,9 @@ package final class Endpoint: Sendable {
         package static let translatedForPatients = Traits(rawValue: 1 << 12)
         /// A FHIR write that honours `X-Provenance` and `If-Unmodified-Since`.
         package static let takesWriteHeaders = Traits(rawValue: 1 << 13)
+        /// A privacy officer's work that this node alone decides. Administrators do it while their
+        /// member has no officer.
+        package static let actingOfficer = Traits(rawValue: 1 << 14)
     }
 
     package let method: HTTPRequest.Method

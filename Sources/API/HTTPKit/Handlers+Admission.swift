@@ -13,6 +13,27 @@ package protocol SignInRule: Sendable {
 }
 
 extension Handlers {
+    /// Whether to offer somebody the routes that have the trait `actingOfficer`.
+    package func actsAsOfficer(_ caller: Caller) -> Bool {
+        FailureLog.attempt("finding the officers") { try node.access.actsAsOfficer(caller) } == true
+    }
+
+    /// Adds the role of a privacy officer for a route on which the caller stands in for one.
+    package func acting(_ outcome: Authenticator.Outcome, on route: Endpoint) throws
+        -> Authenticator.Outcome
+    {
+        let own = outcome.caller
+        guard route.traits.contains(.actingOfficer), try node.access.actsAsOfficer(own) else {
+            return outcome
+        }
+        var acting = outcome
+        acting.caller = Caller(
+            person: own.person, member: own.member, roles: Set(own.roles + [.privacyOfficer]),
+            tier: own.tier, key: own.key, evidence: own.evidence)
+        acting.caller.scope = own.scope
+        return acting
+    }
+
     /// Refuses a route that the caller's roles, token or stated purpose do not allow.
     package func admit(
         _ caller: Caller, to route: Endpoint, _ arguments: [String], _ head: HTTPRequest,

@@ -33,17 +33,9 @@ package protocol UrgentNoticeSource: RecordNoticeSource {
 }
 
 extension RecordReader {
-    /// Whether the caller is told what a privacy officer must know. The administrators stand in
-    /// where the member has no officer, or only the person whom a notice is about.
+    /// Whether the caller is told what a privacy officer must know.
     package func getsOfficersNotices(about person: Identifier? = nil) throws -> Bool {
-        let caller = request.caller
-        guard caller.member == access.member, caller.person != person else { return false }
-        guard !caller.holds(.privacyOfficer) else { return true }
-        return try caller.holds(.administrator)
-            && !PeopleDirectory(state: access.state).staff(and: []).contains {
-                $0.member == caller.member && $0.knownRoles.contains(.privacyOfficer)
-                    && $0.id != person
-            }
+        try access.actsAsOfficer(request.caller, about: person)
     }
 }
 

@@ -71,7 +71,7 @@ package final class Authenticator: Sendable {
 
     /// A caller, and the signature whose content digest the body must have.
     package struct Outcome: Sendable {
-        package let caller: Caller
+        package internal(set) var caller: Caller
         package let signature: ParsedRequestSignature?
         /// The browser session, where that was the proof.
         package let session: Session?

@@ -10,7 +10,12 @@ import Testing
         TestMember.noticeHosts.withLock { _ = $0.insert("127.0.0.1:\(receiver.port)") }
         try await TestNetwork.with(["Hospital"]) { net in
             let nurse = try await net[0].enrol(.nurse)
+            // The administrator stands in until there is an officer.
+            let administrator = net[0].administrator
+            let unknown = "/api/v1/receivers/\(Identifier.random())/approve"
+            #expect(try await administrator.send("POST", unknown).status == 404)
             let officer = try await net[0].enrol(.privacyOfficer)
+            #expect(try await administrator.send("POST", unknown).status == 403)
             let subscription = """
                 {"resourceType":"Subscription","status":"requested","reason":"x",
                 "criteria":"Condition","channel":{"type":"rest-hook",

@@ -7,6 +7,7 @@ extension AuditReportsFeature: EndpointProvider {
         .page(
             "/patients/{id}/access", name: "patientAccess",
             permission: .rolesOrOwnRecord(Permissions.tracers),
+            traits: [.onRecords, .actingOfficer],
             summary: "The page that shows who accessed a patient's records.", problems: [404, 410]
         ) { try await AccessLogHandler($0).patientAccess() }.translated,
         Endpoint(
@@ -18,13 +19,13 @@ extension AuditReportsFeature: EndpointProvider {
         ) { try await AccessLogHandler($0).accessList() },
         .json(
             ReadReport.route, name: "accessReport", permission: .roles(Permissions.tracers),
-            traits: [.onRecords],
+            traits: [.onRecords, .actingOfficer],
             summary: "Suspicious reads for review, with the reasons (docs/guides/audit-log.md).",
             query: [days]
         ) { try await AccessLogHandler($0).accessReport() },
         Endpoint(
             .get, "/access-report", name: "insiderPage", permission: .roles(Permissions.tracers),
-            traits: [.page, .onRecords],
+            traits: [.page, .onRecords, .actingOfficer],
             documentation: .one(
                 "The insider report in sentences.", "text/html", APISchema.string, query: [days],
                 problems: [404], form: .page)

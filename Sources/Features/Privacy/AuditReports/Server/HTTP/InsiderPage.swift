@@ -2,7 +2,7 @@ package import CairnKit
 
 extension AuditReportsFeature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        caller.roles.contains(where: Permissions.tracers.contains)
+        caller.roles.contains(where: Permissions.tracers.contains) || handlers.actsAsOfficer(caller)
             ? [PageLink("Insider report", "/access-report", .privacy)] : []
     }
 

@@ -41,18 +41,19 @@ struct LimitHandler: RouteHandler {
     static let endpoints: [Endpoint] =
         [
             .json(
-                show, name: "accessLimits", permission: officers,
+                show, name: "accessLimits", permission: officers, traits: .actingOfficer,
                 summary: "The daily limits on reading, and who is suspended."
             ) { try await LimitHandler(context: $0).status() },
             .json(
-                change, name: "changeAccessLimits", permission: officers,
+                change, name: "changeAccessLimits", permission: officers, traits: .actingOfficer,
                 summary: "Sets the daily limits that the body names; 0 removes one."
             ) { context, changes in
                 try context.services[AccessLimits.self].change(changes)
                 return try await LimitHandler(context: context).status()
             },
             .json(
-                lift, name: "liftSuspension", permission: officers, summary: "Lifts a suspension.",
+                lift, name: "liftSuspension", permission: officers, traits: .actingOfficer,
+                summary: "Lifts a suspension.",
                 problems: [404]
             ) { context in
                 try context.services[AccessLimits.self].lift(
@@ -61,7 +62,7 @@ struct LimitHandler: RouteHandler {
             },
         ]
         + Endpoint.form(
-            path, name: "limitsPage", permission: officers, traits: [],
+            path, name: "limitsPage", permission: officers, traits: .actingOfficer,
             summary: "Sets the daily limits on reading, and lifts suspensions."
         ) { try await LimitHandler(context: $0).limitsPage() }
 

@@ -72,12 +72,13 @@ extension ReceiversFeature: EndpointProvider, PageContributor {
             .page(
                 ReceiverPages.path, name: "receivers",
                 permission: .roles([.administrator, .privacyOfficer]),
+                traits: [.onRecords, .actingOfficer],
                 summary: "The systems outside the network that get records."
             ) { try await ReceiverPages($0).list() }
         ]
         + Endpoint.form(
             ReceiverPages.path + "/{id}", name: "decideReceiver",
-            permission: .roles([.privacyOfficer]),
+            permission: .roles([.privacyOfficer]), traits: [.onRecords, .actingOfficer],
             summary: "Approves or stops a receiver, or marks it as part of treatment."
         ) { try await ReceiverPages($0).decide() }
 
@@ -91,6 +92,7 @@ extension ReceiversFeature: EndpointProvider, PageContributor {
     }
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        caller.holds(.privacyOfficer) ? [PageLink("Receivers", ReceiverPages.path, .privacy)] : []
+        caller.holds(.privacyOfficer) || handlers.actsAsOfficer(caller)
+            ? [PageLink("Receivers", ReceiverPages.path, .privacy)] : []
     }
 }

@@ -13,10 +13,12 @@ enum ReceiverRoutes {
         ) { try await ReceiverHandler(context: $0).list() },
         .json(
             approve, name: "approveReceiver", permission: .roles([.privacyOfficer]),
+            traits: .actingOfficer,
             summary: "Lets a waiting or stopped receiver get records.", problems: [404]
         ) { try await ReceiverHandler(context: $0).set(.active) },
         .json(
             stop, name: "stopReceiver", permission: .roles([.privacyOfficer]),
+            traits: .actingOfficer,
             summary: "Stops a receiver.", problems: [404]
         ) { try await ReceiverHandler(context: $0).set(.stopped) },
     ]
