@@ -19,6 +19,7 @@ package enum OpeningReason: String, CaseIterable, Codable, Sendable {
     /// The basis of each audit event for a read that was made for this reason.
     package var basis: Digest { .sha256(Array("cairn chart opening \(rawValue)".utf8)) }
 
+    static let joinedBasis = joined.basis
     private static let byBasis = Dictionary(uniqueKeysWithValues: allCases.map { ($0.basis, $0) })
 
     /// The reason that the reader gave; `nil` if the event has another basis.
@@ -46,9 +47,10 @@ final class ChartOpenings: Sendable {
 
     func noteJoining(_ subject: Identifier, by person: Identifier, nowMs: UInt64) {
         joinings.withLock { joined in
-            joined = joined.filter { $0.value + Duration.days(1).ms > nowMs }
             let key = Key(person: person, subject: subject)
-            joined[key] = joined[key] ?? nowMs
+            if let sinceMs = joined[key], sinceMs + Duration.days(1).ms > nowMs { return }
+            joined = joined.filter { $0.value + Duration.days(1).ms > nowMs }
+            joined[key] = nowMs
         }
     }
 

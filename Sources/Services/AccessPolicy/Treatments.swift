@@ -1,6 +1,7 @@
 import Contracts
 import LedgerCore
 import RecordStore
+import SearchIndex
 import Synchronization
 
 /// Who treats whom at this member, and who is in which care team, as its records say. Answers are
@@ -49,12 +50,29 @@ final class Treatments: Sendable {
             try index.treatment(
                 of: patient, by: person, holding: isNamed ? [] : caller.roleNames, atMs: ms,
                 afterMs: afterMs, isNamed: isNamed)
-                ?? (isNamed
-                    ? index.assignment(to: patient, of: person, atMs: ms)
-                    : index.duty(for: patient, of: person, holding: caller.roles, atMs: ms))
+                ?? duty(for: patient, of: caller, isNamed: isNamed, atMs: ms)
                 ?? index.registration(
                     of: patient, with: person, atMs: ms, afterMs: afterMs, isNamed: isNamed)
         }
+    }
+
+    /// Somebody who is at a patient's ward only by their own entry has opened her chart.
+    private func duty(
+        for patient: Identifier, of caller: AccessCaller, isNamed: Bool, atMs ms: Int64
+    ) throws -> Digest? {
+        let person = caller.person
+        let source =
+            try isNamed
+            ? index.assignment(to: patient, of: person, atMs: ms)
+            : index.duty(for: patient, of: person, holding: caller.roles, atMs: ms)
+        guard source != nil else { return nil }
+        let held = try index.currentVisits(of: patient, atMs: ms)
+            .flatMap { try index.assignments(at: index.places(around: $0.locations)) }
+            .filter { try index.people(behind: $0.reference, atMs: ms).contains(person) }
+        let isOwnEntry = try held.allSatisfy { row in
+            RoleMark.isWritten(by: person, try index.ask { try $0.entries(row.record) })
+        }
+        return isOwnEntry && !held.isEmpty ? OpeningReason.joinedBasis : source
     }
 
     /// Whether somebody is in a care team now.

@@ -45,7 +45,7 @@ package struct CurrentVisit {
     package let row: VersionRow
     /// Whether it is an inpatient stay or an emergency visit.
     package let isStay: Bool
-    fileprivate let locations: [String]
+    package let locations: [String]
 
     /// How long a visit counts after its `VisitTerms.lastMs`.
     package static let afterMs = Duration.days(1).signedMs

@@ -169,6 +169,30 @@ import Testing
             let claimed = try await doctor.post(
                 "/api/v1/chart-openings", json: #"{"patient":"a","reason":"recall"}"#)
             #expect(claimed.status == 400)
+            try await joinAWard(at: site)
+        }
+    }
+
+    /// Two nurses are assigned to a ward, one of them by herself, before the patient comes.
+    private func joinAWard(at site: TestMember) async throws {
+        try await site.put("Location", "ward")
+        let nurses = [try await site.enrol(.nurse), try await site.enrol(.nurse)]
+        for (nurse, author) in zip(nurses, [site.administrator, nurses[1]]) {
+            try await site.put("Practitioner", "\(nurse.id)", nurse.identifier)
+            try await create(
+                "PractitionerRole",
+                #","practitioner":{"reference":"Practitioner/\#(nurse.id)"},"#
+                    + #""location":[{"reference":"Location/ward"}]"#, as: author)
+        }
+        try await register("w", at: site)
+        try await site.put(
+            "Encounter", "stay",
+            subject("w") + #","status":"in-progress","class":{"code":"IMP"},"#
+                + #""location":[{"location":{"reference":"Location/ward"}}]"#)
+        for (nurse, isOwnEntry) in zip(nurses, [false, true]) {
+            #expect(try await nurse.get("/fhir/Condition/secret-w").status == 200)
+            let log = try await site.administrator.get("/patients/w/access")
+            #expect(log.shows("by their own entry") == isOwnEntry)
         }
     }
 
@@ -176,6 +200,12 @@ import Testing
         try await TestNetwork.$hasDefaultPolicy.withValue(true) {
             try await TestNetwork.with(["Clinic", "Hospital"]) { net in
                 let nurse = try await net[1].enrol(.nurse)
+                // A member without a kind starts without an officer, as an upgraded one does.
+                #expect(try await net[1].administrator.get("/home").shows("/access-report"))
+                for page in ["/access-report", "/access-limits"] {
+                    #expect(try await net[1].administrator.get(page).status == 200)
+                    #expect(try await nurse.get(page).status == 403)
+                }
                 try await register("a", at: net[0])
                 _ = try await net[0].share(patient: "a", with: net[1])
                 // The only doctor treats everybody.
