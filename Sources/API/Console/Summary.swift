@@ -47,7 +47,7 @@ struct Summary {
                 reference: reference, what: translatedTerm(reading.namedTitle), more: more,
                 sources: [custodian],
                 isGrave: isGrave, isUncoded: needsCode && resource.codes("code").isEmpty,
-                isExcerpt: sidecar.isExcerpt)
+                isExcerpt: sidecar.has(.incomplete))
         }
     }
 

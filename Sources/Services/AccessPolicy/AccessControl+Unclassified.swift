@@ -92,6 +92,38 @@ extension AccessControl {
         return OrdinaryWords.make(text, with: names)
     }
 
+    /// Whether several patients' records have a text as the `display` of a standard code. It is
+    /// then that code's name in some language, and says nothing about one of them.
+    private func isCommonName(_ text: String, system: String, code: String) throws -> Bool {
+        guard !text.isEmpty, Unclassified.isStandard(system),
+            records.sensitivity.classes(ofText: text).isEmpty
+        else { return false }
+        let rows = try records.index.ask {
+            try $0.rows(
+                withToken: UnclassifiedMark.token(text, system: system, code: code),
+                of: UnclassifiedMark.caption, types: nil, after: 0, limit: 100)
+        }
+        var patients = Set<Identifier>()
+        for one in rows where patients.count < Self.commonPatientsMin {
+            guard let data = try records.index.found(record: one.row.record)?.data,
+                data.share == nil,
+                let subject = data.subject
+            else { continue }
+            patients.insert(subject)
+        }
+        return patients.count == Self.commonPatientsMin
+    }
+
+    private static let commonPatientsMin = 3
+
+    /// Whether a decision is about unclassified parts of a copy.
+    func isAboutUnclassified(copy data: AccessedData) throws -> Bool {
+        try data.isWhole
+            || !Self.essentialTypes.contains(data.type)
+                && (data.entries ?? records.index.ask { try $0.entries(data.record) })
+                    .contains(UnclassifiedMark.copy)
+    }
+
     /// Whether the formulary knows a medicine to be sensitive; `nil` if it does not know it.
     private func isSensitive(medicine name: String) throws -> Bool? {
         try services.all((any MedicineClassifier).self).first?.isSensitive(medicine: name)
@@ -116,6 +148,7 @@ extension AccessControl {
             if rules.isOrdinary(text, system: system, code: code) || isNamedByLabel(text) {
                 return true
             }
+            if try isCommonName(text, system: system, code: code) { return true }
             let namer = services.all((any DiagnosisNamer).self).first
             // A full name in SNOMED CT ends with its kind.
             let name = text.replacing(/\s\((disorder|finding|procedure)\)$/.ignoresCase(), with: "")
@@ -138,6 +171,15 @@ extension AccessControl {
                 if case .medication = part { false } else { try isCovered(part, by: label) }
             }
         }
+    }
+}
+
+extension AccessRule {
+    /// Whether its terms would bring a record's unclassified parts from the custodian.
+    func takesUnclassified(_ data: AccessedData) -> Bool {
+        guard [.consent, .share].contains(kind), !records.contains(data.record) else { return true }
+        return !data.sensitivity.isEmpty && exceptions.isEmpty && untouched.isEmpty
+            || mayReach(data.record, in: contexts, .all, dataMs: nil)
     }
 }
 
@@ -167,18 +209,38 @@ extension RecordReader {
         return data
     }
 
-    /// A version without the unclassified parts that such a guardian must not see. Apply it to
-    /// whatever is opened for them other than through this reader.
+    /// A version without the unclassified parts that the caller must not see. Apply it to whatever
+    /// is opened for them other than through this reader.
     package func abridged(_ stored: StoredVersion) throws -> StoredVersion {
-        guard let subject = stored.sidecar.patient, request.unseen[subject] != nil,
-            let excerpt = Excerpt(without: try access.unclassified(in: stored)),
-            !RoleMark.isWritten(by: caller.person, try RoleMark.entries(of: stored))
-        else { return stored }
+        let findings = try hiddenParts(of: stored)
+        guard let excerpt = Excerpt(without: findings) else { return stored }
         guard let content = excerpt.of(try stored.parsed()) else {
             throw NodeError(.forbidden, "this record cannot be shown in part")
         }
         var sidecar = stored.sidecar
         sidecar.edits = []
+        sidecar.mediaType = CopyTrait.words(for: findings, in: excerpt)
         return StoredVersion(row: stored.row, sidecar: sidecar, content: content)
+    }
+
+    private func hiddenParts(of stored: StoredVersion) throws -> [Unclassified.Finding] {
+        if let subject = stored.sidecar.patient, request.unseen[subject] != nil,
+            !RoleMark.isWritten(by: caller.person, try RoleMark.entries(of: stored))
+        {
+            return try access.unclassified(in: stored)
+        }
+        // A member has one copy of a version, which may have come on a basis for somebody else.
+        guard stored.sidecar.has(.unclassified), let origin = stored.sidecar.origin,
+            var data = try records.index.found(record: stored.row.record)?.data
+        else { return [] }
+        data.share = origin.share
+        var whole = data
+        whole.isWhole = true
+        guard try !decide(whole, .read).isPermitted, try decide(data, .read).isPermitted else {
+            return []
+        }
+        return try access.unclassified(in: stored).filter {
+            $0.weight < .topic || stored.sidecar.has(.unknown)
+        }
     }
 }

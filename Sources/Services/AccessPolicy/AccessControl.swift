@@ -149,18 +149,28 @@ package final class AccessControl: Sendable {
         _ caller: AccessCaller, at environment: PolicyEnvironment, since moment: Int? = nil,
         granted: [AccessRule] = [], steps: [AccessStep] = AccessStep.allCases
     ) throws -> AccessDecision {
+        func decide(isWhole: Bool) throws -> AccessDecision {
+            try self.decide(
+                data, operation, request, caller, environment, moment, granted, steps,
+                isWhole: isWhole)
+        }
+        let decision = try decide(isWhole: false)
+        guard decision.isPermitted, let share = data.share, decision.source != share,
+            try isAboutUnclassified(copy: data)
+        else { return decision }
+        return try decide(isWhole: true)
+    }
+
+    /// - Parameter isWhole: whether another share counts only if it would bring the whole copy.
+    private func decide(
+        _ data: AccessedData, _ operation: AccessOperation, _ request: AccessRequest,
+        _ caller: AccessCaller, _ environment: PolicyEnvironment, _ moment: Int?,
+        _ granted: [AccessRule], _ steps: [AccessStep], isWhole: Bool
+    ) throws -> AccessDecision {
         var question = AccessQuestion(
             caller, request.purpose, operation, record: data.record, custodian: member,
             timeMs: clock())
-        question.isInScope =
-            try request.caller.scope?.allows(
-                data.type, request.interactions,
-                isPatients: request.isOfLaunch(
-                    data.type, about: data.subject, for: request.interactions),
-                matches: {
-                    try records.index.matches(
-                        $0, data, isStaff: caller.isStaff || request.own.isEmpty)
-                }) ?? true
+        question.isInScope = try isInScope(data, request, caller)
         question.isOwn = request.isOwn(data)
         question.sensitivity = data.sensitivity
         question.dataMs = data.dataMs
@@ -184,6 +194,7 @@ package final class AccessControl: Sendable {
             for source in ruleSources.withLock({ $0 }) {
                 rules += try source.rules(of: data, under: id, share)
             }
+            if isWhole { rules.removeAll { $0.source != id && !$0.takesUnclassified(data) } }
         }
         // Break-glass rules lapse if the caller lost the role, or if a clock that was ahead set
         // their end too far away.
@@ -214,6 +225,19 @@ package final class AccessControl: Sendable {
         else { return decision }
         question.isTreating = true
         return Access.decide(question, at: environment, under: widened, steps: steps)
+    }
+
+    private func isInScope(_ data: AccessedData, _ request: AccessRequest, _ caller: AccessCaller)
+        throws -> Bool
+    {
+        try request.caller.scope?.allows(
+            data.type, request.interactions,
+            isPatients: request.isOfLaunch(
+                data.type, about: data.subject, for: request.interactions),
+            matches: {
+                try records.index.matches(
+                    $0, data, isStaff: caller.isStaff || request.own.isEmpty)
+            }) ?? true
     }
 
     /// The rules for a caller who treats a record's patient at this member; `nil` for any other.

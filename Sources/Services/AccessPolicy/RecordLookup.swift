@@ -206,7 +206,9 @@ package struct RecordLookup: Sendable {
                 type: row.type, id: row.fhirID, version: String(version), to: .export
             ).row
         }
-        if found.data.subject.flatMap({ reader.request.unseen[$0] }) != nil, !row.deleted {
+        if let subject = found.data.subject, !row.deleted, row.type != "Binary",
+            reader.request.unseen[subject] != nil || found.data.share != nil
+        {
             let stored = try await records.open(row, for: .rule)
             guard try reader.abridged(stored).content == stored.content else {
                 throw try records.state.missing("record", "\(record)")

@@ -1,5 +1,6 @@
 import AccessAudit
 import Contracts
+import FHIR
 import FHIRSearch
 import NodeSupport
 import RecordStore
@@ -28,6 +29,9 @@ struct RedactedSearch {
     /// Whether a clause tests such entries. With no type, only what its chains reach counts.
     func reveals(_ clause: IndexClause, of type: String = "") -> Bool {
         switch clause {
+        case .token(let name, let matches, _) where isDropped(matches, name, of: type): true
+        case .otherToken(let name, let matches) where isDropped(matches, name, of: type): true
+        case .group(_, let inner) where hidesText && reveals(inner, of: type): true
         case .text where hidesText && !type.isEmpty: true
         case .string
         where hidesText && !type.isEmpty && type != "Patient"
@@ -44,6 +48,23 @@ struct RedactedSearch {
         case .not(let inner): reveals(inner, of: type)
         case .any(let clauses), .all(let clauses): clauses.contains { reveals($0, of: type) }
         case .fhirId, .record, .subject, .lastUpdated: false
+        }
+    }
+
+    /// Whether some of the tokens would be left out of an excerpt.
+    private func isDropped(_ matches: [TokenMatch], _ name: String, of type: String) -> Bool {
+        guard hidesText, !["", "Patient"].contains(type), !name.hasPrefix("cairn-"),
+            !RecordReader.supportingTypes.contains(type),
+            !["status", "intent", "priority"].contains(where: name.hasSuffix)
+        else { return false }
+        return !matches.allSatisfy { match in
+            let (system, code): (String?, String) =
+                switch match {
+                case .exact(let system, let code): (system, code)
+                case .system(let system): (system, "")
+                case .anySystem(let code), .noSystem(let code), .prefix(let code): (nil, code)
+                }
+            return Unclassified.keeps(code, of: system, isIdentifier: name.contains("identifier"))
         }
     }
 

@@ -1,5 +1,6 @@
 import ChainStore
 import Contracts
+import FHIR
 import FoundationEssentials
 package import LedgerCore
 package import LedgerRuntime
@@ -107,7 +108,7 @@ package struct ProofMaker: Sendable {
         let opened = try await records.vault.open(row.locator)
         let sidecar = try Sidecar(bytes: opened.sidecar)
         try records.requireShared(sidecar, isDecided: false)
-        guard !sidecar.isExcerpt else {
+        guard !sidecar.has(.excerpt) else {
             throw NodeError(
                 .unprocessable, "this copy is incomplete, so a proof cannot include its content",
                 hint: "ask for the proof without its content, or ask the custodian")

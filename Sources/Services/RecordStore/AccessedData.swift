@@ -19,6 +19,8 @@ package struct AccessedData: Hashable, Sendable {
     package var contexts: [Identifier]?
     /// The index entries of an earlier version; `nil` to use the newest version's.
     package var entries: [SearchEntry]?
+    /// Whether a copy's unclassified parts are asked for too.
+    package var isWhole = false
 
     package init(record: Identifier, type: String, subject: Identifier?, dataMs: Int64) {
         self.record = record

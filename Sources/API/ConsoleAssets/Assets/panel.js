@@ -107,6 +107,10 @@ export class Panel {
     if (!transaction) {
       return [make("p", { class: "sentence" }, localized("This version is stored only at this site. It is not on the ledger yet, so it cannot be verified."))];
     }
+    if (isExcerpt(this.record)) {
+      return [this.stamps(transaction), make("p", { class: "sentence" }, localized("This is an excerpt. Only the member that keeps the record can prove its content.")),
+        this.receipt(transaction, newest)];
+    }
     return [
       this.stamps(transaction),
       make("div", { class: "acts" },
@@ -202,7 +206,7 @@ export class Panel {
   }
 
   async verify() {
-    if (this.root.hidden || !this.record?.transaction || this.running) return;
+    if (this.root.hidden || !this.record?.transaction || isExcerpt(this.record) || this.running) return;
     this.running = this.details.open = true;
     const { reference, record } = this;
     const { version } = record.versions[0];
@@ -276,6 +280,8 @@ export class Panel {
     }
   }
 }
+
+const isExcerpt = ({ resource }) => resource.meta?.tag?.some(({ code }) => code === "SUBSETTED");
 
 /** A name under which the file opens elsewhere: with the ending of its kind. */
 function fileName(title, mediaType) {

@@ -1,33 +1,35 @@
-/// A closed vocabulary for directions, units, routine tests and qualifiers. A text is ordinary if it
-/// has nothing but these words, numbers and punctuation.
+/// A closed vocabulary for directions, units, routine tests and qualifiers. A text is ordinary if
+/// it has nothing but these words, numbers and punctuation.
 ///
 /// No word here may name or hint at a sensitive condition, alone or with others. That rules out
 /// "pill", "sleep", "viral", "load", "prophylaxis" and "withdrawal". The list is model-written.
 package enum OrdinaryWords {
     private static let directions = """
-        a about after afternoon again alternate am an and apply as at bd bed bedtime before between \
-        bid both breakfast by chew continue crush daily day days dinner directed dissolve do dose \
-        doses during each eight empty evening every exceed five food for four from full give glass \
-        half hour hourly hours hr hrs if in increase inhale inject instil into is lunch max maximum \
-        meal meals midday min minute minutes monday month monthly months more morning necessary \
-        needed night nightly no noon not od of on once one or other per plenty pm prn q4h q6h q8h \
-        q12h qd qds qid reduce required same saturday seven six start stop sunday swallow take taken \
-        tds ten than the then thinly three thursday tid time times to tuesday twelve twice two until \
-        up use water wednesday friday week weekly weeks when whole with without x year years \
-        most over second seconds cough fever headache itching nausea pain wheeze \
-        abends cada comprimido comprimidos comprimé comprimés día fois horas jour mal matin mittags \
-        morgens par soir tablette tabletten täglich veces vez zweimal
+        a about after afternoon again alternate am an and apply as at bd bed bedtime before \
+        between bid both breakfast by chew continue crush daily day days dinner directed dissolve \
+        do dose doses during each eight empty evening every exceed five food for four from full \
+        give glass half hour hourly hours hr hrs if in increase inhale inject instil into is lunch \
+        max maximum meal meals midday min minute minutes monday month monthly months more morning \
+        necessary needed night nightly no noon not od of on once one or other per plenty pm prn \
+        q4h q6h q8h q12h qd qds qid reduce required same saturday seven six start stop sunday \
+        swallow take taken tds ten than the then thinly three thursday tid time times to tuesday \
+        twelve twice two until up use water wednesday friday week weekly weeks when whole with \
+        without x year years most over second seconds cough fever headache itching nausea pain \
+        wheeze abends cada comprimido comprimidos comprimé comprimés día fois horas jour mal matin \
+        mittags morgens par soir tablette tabletten täglich veces vez zweimal
         """
     private static let forms = """
         ampoule application cap caps capsule capsules cream drop drops gel infusion inhalation \
-        inhaled inhaler injection intramuscular intravenous iv mouth nasal ointment oral orally pack \
-        patch patches po puff puffs route sachet sachets sc solution spray sprays subcutaneous \
-        sublingual suspension syrup tab tablet tablets tabs topical
+        inhaled inhaler injection intramuscular intravenous iv mouth nasal ointment oral orally \
+        pack patch patches po puff puffs route sachet sachets sc solution spray sprays \
+        subcutaneous sublingual suspension syrup tab tablet tablets tabs topical
         """
     private static let units = """
-        beats bpm breaths c cel celsius cm d deg degc degf degrees dl fl g gram grams h hg in iu kg \
-        kpa l lb lbs m m2 mcg meq mg microgram micrograms milligram milligrams miu ml mm mm3 mmhg \
-        mmol mo mol ms mu ng nmol percent pg pmol s score u ug ul umol unit units wk µg µl µmol
+        beats bpm breaths c cel celsius cm d deg degc degf degrees dl fl g gram grams h hg in iu \
+        kg kpa l lb lbs m m2 mcg meq mg microgram micrograms milligram milligrams miu ml mm mm3 \
+        mmhg mmol mo mol ms mu ng nmol percent pg pmol s score u ug ul umol unit units wk µg µl \
+        µmol arb hpf kcal lpf mosm nominal presence ukat \
+        cfu drp tbl titer uiu
         """
     private static let tests = """
         a1c acid alanine albumin alkaline alp alt aminotransferase arterial aspartate assay ast \
@@ -49,19 +51,92 @@ package enum OrdinaryWords {
         seasonal tetanus vaccine
         """
     private static let qualifiers = """
-        abdomen ankle arm back bilateral chest ear ears elbow eye eyes foot hand head hip knee left \
-        leg lower neck nose right shoulder skin stomach upper wrist \
-        above abnormal absent active amb ambulatory appointment below community completed \
-        confirmed consultation critical detected diagnosis differential emer emergency encounter \
-        entered error exam final growth high home imaging imp inactive inpatient item lab \
-        laboratory list low mild moderate negative non normal ordered outpatient performer \
-        positive present primary problem provisional range reactive recurrence reference refuted \
-        relapse remission remote resolved routine severe signs stay trace unconfirmed unknown \
-        urgent visit vital ward yes \
-        admission check diagnostic follow general hospital medical nurse patient physician \
-        practice procedure referral room structure \
-        dr mr mrs ms prof oid urn uuid
+        abdomen ankle arm back bilateral chest ear ears elbow eye eyes foot hand head hip knee \
+        left leg lower neck nose right shoulder skin stomach upper wrist above abnormal absent \
+        active amb ambulatory appointment below community completed confirmed consultation \
+        critical detected diagnosis differential emer emergency encounter entered error exam final \
+        growth high home imaging imp inactive inpatient item lab laboratory list low mild moderate \
+        negative non normal ordered outpatient performer positive present primary problem \
+        provisional range reactive recurrence reference refuted relapse remission remote resolved \
+        routine severe signs stay trace unconfirmed unknown urgent visit vital ward yes admission \
+        check diagnostic follow general hospital medical nurse patient physician practice \
+        procedure referral room structure dr mr mrs ms prof oid urn uuid
         """
+    /// More words for the name of a standard code: anatomy, diseases, procedures and tests.
+    private static let medical = Set(words(medicalText))
+    private static let medicalText = """
+        ab abdominal ablation abscess acne acute adenovirus adrenal adult ag age airway all \
+        allergic allergy alzheimer amputation amylase anaemia anaesthesia anaphylaxis anemia \
+        anesthesia aneurysm angina angiography angioplasty anterior antibody antigen aorta aortic \
+        apgar apnea apnoea appendectomy appendicitis appendix area arrest arrhythmia artery \
+        arthritis arthroplasty arthroscopy assessment asthma atherosclerosis atopic atrial atrium \
+        attack auscultation auto axillary b bacteria bacterial based bed bee benign biliary biopsy \
+        bite bladder bld bleeding block bmd bone bowel bradycardia brain breast breath bronchial \
+        bronchiectasis bronchiolitis bronchitis bronchoscopy burn bursitis bypass calculated \
+        calculus calf cancer carcinoma cardiac cardiology cardiomyopathy cardiovascular \
+        cardioversion care caries carotid carpal cartilage cat cataract catheter catheterization \
+        celiac cellulitis cerebral cerebrovascular chamber chemotherapy child children chill \
+        cholecystectomy cholecystitis cholelithiasis chronic ckd clavicle closed codfish coeliac \
+        cold colic colitis collateral colon colonoscopy colorectal common complication computed \
+        concussion congenital congestion congestive conjunctivitis consciousness constipation \
+        contrast contusion copd cornea coronary coronavirus corrected cov cow cranial creatine \
+        crohn cruciate cuff cyst cystitis dander deep defibrillator deficiency degeneration degree \
+        dehydration density dental dermatitis detection diabetes diabetic dialysis diarrhea \
+        diarrhoea dimer disc disease dislocation disorder distal distension diverticulitis \
+        diverticulosis dizziness dna dog doppler drainage dressing dual due duodenal duodenum \
+        duration dust dxa dyspnea dyspnoea echocardiogram echocardiography eczema edema effusion \
+        egg electrical electrocardiogram electrocardiographic embolism emphysema endoscopy epi \
+        epilepsy eruption esophageal esophagus essential evaluation ex examination excision \
+        externa extraction extremity face facial failure fall fatigue femoral femur fev1 \
+        fibrillation fibrinogen fibromyalgia fibrosis fibula finding finger first fish fluid \
+        flutter following forearm formula fracture frontal fvc gallbladder gamma gas gastric \
+        gastritis gastroenteritis gastroesophageal gastrointestinal gastroscopy generalized \
+        gingivitis gland glaucoma globulin glutamyl goitre gout graft grass gravity haemorrhage \
+        hay hb hearing hemodialysis hemogram hemorrhage hepatic hernia history honey humerus \
+        hypercholesterolemia hyperglycemia hyperlipidaemia hyperlipidemia hyperplasia hypertension \
+        hypertensive hyperthyroidism hypertriglyceridemia hypoglycemia hypotension hypothyroidism \
+        hypoxemia idiopathic ige imaging immobilization immunization immunoassay immunotherapy \
+        impaired implantable infarction infection infectious inflammation inguinal injury \
+        insertion insufficiency intensity internal intestinal intestine intracranial ischaemic \
+        ischemic joint kidney kinase laceration laparoscopic large lateral latex lead length lens \
+        lesion leukaemia leukemia ligament limb lipase lipoprotein lobe loss lumbar lung lupus \
+        lymph lymphoma magnetic malaria malignant mammography manipulation marrow mask measurement \
+        media medial medication medicine melanoma mellitus meningitis meniscus metapneumovirus \
+        method microalbumin microscopy middle migraine milk minor mite mitral mobility molar \
+        monitoring mould multiple murmur muscle musculoskeletal myeloma myocardial n naa nail \
+        nasopharynx neoplasm nephropathy nerve neuropathy never node note nt numeric nut oak \
+        obesity obstruction obstructive occipital occult oedema oesophageal open optional \
+        orthopedic osteoarthritis osteoporosis otitis p pacemaker palsy pancreas pancreatic \
+        pancreatitis parainfluenza parkinson partial patella peanut pelvis penicillin percentile \
+        percutaneous perennial peripheral permanent persistent pharyngitis physical physiotherapy \
+        plain pleural pneumonia pneumothorax pnl pollen polyp posterior prediabetes predicted \
+        presence probe probnp prohormone prostate prostatic proximal psa psoriasis pulmonary \
+        pyelonephritis q r radiography radiology radiotherapy radius ragweed rapid rash rating rbc \
+        rdw reconciliation recurrent refill reflux regime regurgitation rehabilitation removal \
+        renal repair replacement report reported resection resonance resp resuscitation retina \
+        retinal retinopathy review revision rheumatoid rhinitis rhinovirus rhythm rib rna rotator \
+        rupture sars scale scalp scan sciatica sclerosis scoliosis screening secondary seizure \
+        sepsis septic severity shock shrimp sinus sinusitis situation skull small smell smoked \
+        smoker smokes smoking sneezing some sore soybean specific specimen spinal spine spirometry \
+        spleen sprain sputum sq stage standard status stenosis stent stone stool strain \
+        streptococcal streptococcus stroke study subluxation superficial surface surgery surgical \
+        suspected suture swab symptom syncope syncytial syndrome system t tachycardia taste tear \
+        tendon terminal therapy thigh thoracic throat thromboplastin thrombosis tibia tissue \
+        tobacco toe tomography tonsillectomy tonsillitis tooth tract transferase transferrin \
+        transfusion transient transplant trunk tuberculosis tumor tumour tunnel type typing ulcer \
+        ulcerative ulna ultrasonography uncomplicated unspecified urinary urobilinogen urticaria \
+        using vaccination valve varicose vascular vein venom ventilation ventricle ventricular \
+        verbal vertebra vertigo vessel view views vision vol vomiting walnut wbc wheat wheezing \
+        whiplash wound xr \
+        coma ecog flow glasgow motor opening performance response tests
+        """
+    private static let vaccines = Set(
+        words(
+            """
+            acellular adolescent adsorbed conjugate dtap free hep hepatitis hib hpv inactivated \
+            injectable ipv live meningococcal mrna pcv pediatric polysaccharide preservative \
+            quadrivalent rotavirus td tdap toxoid valent varicella virus zoster
+            """))
     private static let all = Set(
         [directions, forms, units, tests, qualifiers].flatMap { $0.split(separator: " ") })
 
@@ -70,11 +145,21 @@ package enum OrdinaryWords {
 
     /// Whether they make up a text, perhaps with some words more.
     package static func make(_ text: String, with more: [String] = []) -> Bool {
-        let more = Set(more.flatMap(words))
-        return words(text).allSatisfy { word in
+        make(text, or: Set(more.flatMap(words)).contains)
+    }
+
+    /// Whether a text may go as the name of an ordinary standard code.
+    static func name(_ text: String, isVaccine: Bool) -> Bool {
+        // Alone, the word would hint at a viral load.
+        let plain = text.replacing(/viral\s(?=\w+itis)/.ignoresCase(), with: "")
+        return make(plain) { medical.contains($0) || isVaccine && vaccines.contains($0) }
+    }
+
+    private static func make(_ text: String, or isKnown: (Substring) -> Bool) -> Bool {
+        words(text).allSatisfy { word in
             // A number may run into its unit, as in "500mg".
             let rest = word.drop(while: \.isNumber)
-            return rest.isEmpty || all.contains(rest) || more.contains(word)
+            return rest.isEmpty || all.contains(rest) || isKnown(word)
         }
     }
 

@@ -56,11 +56,64 @@ package enum Unclassified: Hashable, Sendable {
     package static func parts(of resource: JSONView) -> [Unclassified] {
         findings(in: resource).filter { $0.weight >= .statement }.map(\.part)
     }
+
+    /// Whether an excerpt keeps a code or an identifier, so that a search for it reveals nothing.
+    ///
+    /// - Parameter system: `nil` for any.
+    package static func keeps(_ code: String, of system: String?, isIdentifier: Bool) -> Bool {
+        guard let system else {
+            let categories = "activity concern false health history social survey therapy true"
+            return OrdinaryWords.isSerial(code) || OrdinaryWords.make(code, with: [categories])
+                || UnclassifiedWalk.isAdministrative(code)
+        }
+        if system.hasPrefix("urn:cairn:") || UnclassifiedWalk.isAdministrative(system) {
+            return true
+        }
+        return OrdinaryWords.isSerial(code)
+            && (isIdentifier || isStandard(system) || system == UnclassifiedWalk.cvx)
+    }
+
+    /// Whether the built-in rules classify the clinical codes of a system.
+    package static func isStandard(_ system: String) -> Bool {
+        SensitivityTable.shared[system] != nil && !UnclassifiedWalk.isAdministrative(system)
+    }
+}
+
+/// What a custodian says of a copy. The words stand in place of its media type.
+package enum CopyTrait: String, Sendable {
+    /// It has only some elements, so it does not open the ledger's commitment.
+    case excerpt
+    /// More than incidental parts stayed back, which a clinician can choose to send.
+    case incomplete
+    /// It has unclassified parts, which are only for those whom their basis covers.
+    case unclassified
+    /// Its very topic is one of those.
+    case unknown
+
+    /// The traits of a version with these findings, or of its excerpt.
+    package static func words(for findings: [Unclassified.Finding], in excerpt: Excerpt?) -> String
+    {
+        var traits: Set<CopyTrait> = excerpt == nil ? [] : [.excerpt]
+        for finding in findings {
+            if excerpt?.omitted.contains(finding.path) != true {
+                traits.formUnion(
+                    finding.weight == .topic ? [.unclassified, .unknown] : [.unclassified])
+            } else if finding.weight > .incidental {
+                traits.insert(.incomplete)
+            }
+        }
+        return traits.map(\.rawValue).sorted().joined(separator: " ")
+    }
+
+    /// Whether it is among such words.
+    package func isAmong(_ words: String) -> Bool {
+        words.split(separator: " ").contains(rawValue[...])
+    }
 }
 
 /// A resource without some of its elements.
 package struct Excerpt: Sendable {
-    private let omitted: Set<[ElementPath.Step]>
+    fileprivate let omitted: Set<[ElementPath.Step]>
 
     /// `nil` if there is nothing to leave out.
     package init?(without findings: [Unclassified.Finding]) {

@@ -13,6 +13,8 @@ struct UnclassifiedWalk {
         var isIndivisible = false
         /// Whether only people's ids are looked for.
         var isExempt = false
+        /// Whether it is within one of Cairn's extensions.
+        var isCairns = false
 
         func at(_ step: ElementPath.Step) -> Place {
             var place = self
@@ -26,51 +28,6 @@ struct UnclassifiedWalk {
             return place
         }
     }
-
-    /// Longer text is prose, even where a name is expected.
-    private static let termBytesMax = 120
-
-    /// Types that are of use with nothing but their `topics`, numbers and dates.
-    private static let coded: Set<String> = [
-        "Condition", "DiagnosticReport", "Encounter", "Immunization", "MedicationAdministration",
-        "MedicationDispense", "MedicationRequest", "MedicationStatement", "Observation",
-        "Procedure", "ServiceRequest",
-    ]
-    private static let topics: Set<String> = [
-        "code", "contained", "medicationCodeableConcept", "medicationReference",
-        "modifierExtension", "vaccineCode",
-    ]
-    /// Nobody can treat a patient safely without these, whatever they say.
-    private static let essential: [String: Set<String>] = [
-        "AllergyIntolerance": ["code"],
-        "AllergyIntolerance.reaction": ["manifestation", "substance"],
-        "Patient": ["identifier", "photo"],
-    ]
-    /// Resources that describe who and where, not what.
-    private static let parties: Set<String> = [
-        "Coverage", "Location", "Organization", "Patient", "Practitioner", "PractitionerRole",
-        "RelatedPerson",
-    ]
-    /// Datatypes whose strings are names, addresses and numbers.
-    private static let inertTypes: Set<String> = [
-        "Address", "ContactPoint", "HumanName", "SampledData",
-    ]
-    /// Elements that qualify a finding without stating one.
-    private static let qualifiers: Set<String> = [
-        "bodySite", "category", "class", "clinicalStatus", "courseOfTherapyType",
-        "dataAbsentReason", "doseNumberString", "form", "function", "interpretation", "laterality",
-        "method", "modality", "priority", "referenceRange", "relationship", "role", "route",
-        "seriesDosesString", "severity", "site", "sopClass", "verificationStatus",
-    ]
-    private static let serials: Set<String> = [
-        "distinctIdentifier", "linkId", "lotNumber", "modelNumber", "serialNumber",
-    ]
-    private static let directions: Set<String> = ["dosage", "dosageInstruction", "statusReason"]
-    /// References whose display names a finding.
-    private static let reasons: Set<String> = [
-        "about", "addresses", "condition", "detail", "focus", "reasonReference", "supportingInfo",
-        "supportingInformation",
-    ]
 
     mutating func visit(root resource: JSONView) {
         let type = resource["resourceType"]?.string ?? ""
@@ -98,7 +55,10 @@ struct UnclassifiedWalk {
             if Self.coded.contains(owner), !Self.topics.contains(name) { place.weight = .statement }
             if Self.directions.contains(name) { place = place.weighing(atMost: .statement) }
             if Self.qualifiers.contains(name) { place = place.weighing(atMost: .incidental) }
-            if Self.essential[owner]?.contains(name) == true { place.isExempt = true }
+            if Self.essential[owner]?.contains(name) == true, place.path.first != .name("contained")
+            {
+                place.isExempt = true
+            }
             let type = name.hasPrefix("_") ? TypeLayout.element : parent.element(named: name)?.type
             guard let type else {
                 add(.text(""), place)
@@ -144,13 +104,28 @@ struct UnclassifiedWalk {
         case "Reference": visit(reference: value, as: type, named: name, place)
         case "Identifier": visit(identifier: value, as: type, in: parent, place)
         case "Extension": visit(extension: value, as: type, place)
+        case "code": visit(code: value.string ?? "", named: name, in: parent, place)
         default:
             if type.form == .anyResource {
                 visit(resource: value, place)
             } else if type.form == .complex {
                 visit(members: value, of: type, place)
+            } else if !Self.wordless.contains(type.name) {
+                add(.text(""), place)
             }
         }
+    }
+
+    /// A code from one of the standard's closed lists passes, since those are enforced on writing.
+    private mutating func visit(
+        code: String, named name: String, in parent: TypeLayout, _ place: Place
+    ) {
+        guard FHIRDefinitions.shared.rules(of: name, in: parent.name)?.valueSet == nil,
+            !place.isCairns
+        else { return }
+        let most: Unclassified.Weight =
+            name == "language" ? .incidental : parent.isExtension ? .topic : .caption
+        add(serial: code, place.weighing(atMost: most))
     }
 
     private mutating func visit(
@@ -161,8 +136,12 @@ struct UnclassifiedWalk {
         let isStructural =
             name == "id" && parent.isResource || name == "system"
             || parent.isExtension && name == "url"
-            || ["Identifier", "Reference"].contains(parent.name) && name != "id"
-        guard !isStructural, !Self.inertTypes.contains(parent.name) || name == "id" else { return }
+            || parent.name == "Identifier" && name == "value"
+            || parent.name == "Reference"
+                && (["display", "reference"].contains(name)
+                    || FHIRDefinitions.shared.isResourceType(text))
+        let isInert = Self.inertTypes.contains(parent.name) && name != "id" && !place.isIndivisible
+        guard !isStructural, !isInert else { return }
         if text.contains("Binary/"), type != "string" {
             add(file: "", place)
         } else if !["string", "markdown"].contains(type) || name == "id"
@@ -182,6 +161,7 @@ struct UnclassifiedWalk {
         let url = value["url"]?.string ?? ""
         var place = Self.isBookkeeping(url) ? outer.weighing(atMost: .incidental) : outer
         place.isIndivisible = true
+        if url.hasPrefix("urn:cairn:") { place.isCairns = true }
         // Its URL alone can state a finding. A part of an extension has a plain name.
         if url.contains(":") || !outer.isIndivisible, !Self.isAdministrative(url) {
             add(.term("", system: url, code: url), place)
@@ -243,11 +223,16 @@ struct UnclassifiedWalk {
         } else {
             visit(codings: concept.codings, text: concept.text, place)
         }
+        let isNamed = concept.codings.contains {
+            rules.judges($0.json) && ($0.display ?? concept.text) != nil
+        }
         for (index, coding) in value.items("coding").enumerated() {
             let name = coding["display"]?.string ?? concept.text
+            // Beside a standard code with its name, another code only repeats it.
+            let most: Unclassified.Weight = isNamed && !rules.judges(coding) ? .incidental : .topic
             visit(
                 coding: coding, isMedicine: isMedicine, name: name,
-                place.at(.name("coding")).at(.index(index)))
+                place.at(.name("coding")).at(.index(index)).weighing(atMost: most))
         }
         omit(membersOf: value, besides: ["coding", "text"], place)
         guard let text = concept.text else { return }
@@ -257,7 +242,7 @@ struct UnclassifiedWalk {
             return add(.text(text), place.at(.name("text")).weighing(atMost: .statement))
         }
         add(
-            caption: text, of: concept.codings.first { rules.judges($0.json) }, isMedicine,
+            caption: text, of: concept.codings.first(where: isStandard), isMedicine,
             place.at(.name("text")).weighing(atMost: isRepeated ? .caption : .statement))
     }
 
@@ -323,7 +308,11 @@ struct UnclassifiedWalk {
         add(.medicine(name, isCoded: isCoded), place)
     }
 
-    private static let cvx = "http://hl7.org/fhir/sid/cvx"
+    private func isStandard(_ coding: CodingView) -> Bool {
+        rules.judges(coding.json) || coding.system == Self.cvx
+    }
+
+    static let cvx = "http://hl7.org/fhir/sid/cvx"
     private static let atc = Set(SensitivityRules.systems.filter { $0.0 == "atc" }.map(\.1))
 
     // MARK: Findings
@@ -355,7 +344,11 @@ struct UnclassifiedWalk {
     private mutating func add(
         caption text: String, of coding: CodingView?, _ isMedicine: Bool, _ place: Place
     ) {
-        guard !OrdinaryWords.make(text) else { return }
+        let isVaccine = coding?.system == Self.cvx
+        let isName =
+            (isVaccine || !isMedicine) && coding.map(isStandard) == true
+            && OrdinaryWords.name(text, isVaccine: isVaccine)
+        guard !isName, !OrdinaryWords.make(text) else { return }
         let term = Unclassified.term(text, system: coding?.system ?? "", code: coding?.code ?? "")
         add(isMedicine ? .medicine(text) : term, place)
     }
@@ -375,21 +368,5 @@ struct UnclassifiedWalk {
 
     private mutating func add(serial text: String, _ place: Place) {
         if !OrdinaryWords.isSerial(text) { add(wording: text, place) }
-    }
-
-    /// Whether a code system or an extension is one of the standards' own, or Cairn's.
-    private static func isAdministrative(_ system: String) -> Bool {
-        let clinical = ["/sid/", "icd", "urn:cairn:codes:", "urn:cairn:question"]
-        guard !clinical.contains(where: { system.contains($0) }) else { return false }
-        return [
-            "http://terminology.hl7.org/", "http://hl7.org/fhir/", "http://dicom.nema.org/",
-            "http://unitsofmeasure.org", "urn:ietf:", "urn:iso:", "urn:cairn:",
-        ].contains(where: { system.hasPrefix($0) })
-    }
-
-    /// Whether an extension is one of Cairn's own that hold neither typed text nor a file.
-    private static func isBookkeeping(_ url: String) -> Bool {
-        url.hasPrefix("urn:cairn:")
-            && !["reason", "comment", "file", "original"].contains { url.contains($0) }
     }
 }

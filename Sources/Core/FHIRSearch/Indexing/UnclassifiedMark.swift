@@ -7,6 +7,16 @@ package import SearchIndex
 package enum UnclassifiedMark {
     private static let topic = "cairn-unclassified"
     private static let detail = "cairn-unclassified-detail"
+    /// The parameter of the names of codes.
+    package static let caption = "cairn-unclassified-caption"
+    /// Marks a copy whose topic its custodian could not classify.
+    package static let copy = SearchEntry(
+        "cairn-unclassified-copy", .token(system: nil, code: "copy"))
+
+    /// The token that stands for a term.
+    package static func token(_ text: String, system: String, code: String) -> String {
+        ["term", system, code, text].joined(separator: "\t")
+    }
 
     /// The entries of a patient's record or a Medication.
     package static func entries(of resource: JSONView) -> [SearchEntry] {
@@ -15,12 +25,13 @@ package enum UnclassifiedMark {
             let fields: [String] =
                 switch finding.part {
                 case .text, .file, .name, .person: ["text"]
-                case .term(let text, let system, let code): ["term", system, code, text]
+                case .term(let text, let system, let code):
+                    [token(text, system: system, code: code)]
                 case .medicine(let name, let isCoded): [isCoded ? "coded" : "medicine", name]
                 case .medication(let id): ["medication", id]
                 }
             let entry = SearchEntry(
-                finding.weight == .topic ? topic : detail,
+                finding.weight == .topic ? topic : finding.weight == .caption ? caption : detail,
                 .token(system: nil, code: fields.joined(separator: "\t")))
             if entry != entries.last { entries.append(entry) }
         }
@@ -32,7 +43,9 @@ package enum UnclassifiedMark {
     /// - Parameter isTopic: whether only those count that an excerpt cannot leave out.
     package static func parts(in entries: [SearchEntry], isTopic: Bool) -> [Unclassified] {
         entries.compactMap { entry in
-            guard entry.parameter == topic || !isTopic && entry.parameter == detail,
+            guard
+                entry.parameter == topic
+                    || !isTopic && [detail, caption].contains(entry.parameter),
                 case .token(_, let code) = entry.value
             else { return nil }
             let fields = code.split(separator: "\t", omittingEmptySubsequences: false)

@@ -75,11 +75,8 @@ package struct Sidecar: Equatable, Sendable {
         package let criteria: String
     }
 
-    /// The media type of a copy that has only some of its version's elements.
-    package static let excerptType = "application/vnd.cairn.excerpt"
-
-    /// Whether it is such a copy, whose content does not open the ledger's commitment.
-    package var isExcerpt: Bool { form == .fhirJSON && mediaType == Self.excerptType }
+    /// Whether it is a copy of which its custodian says so.
+    package func has(_ trait: CopyTrait) -> Bool { form == .fhirJSON && trait.isAmong(mediaType) }
 
     /// Largest sidecar: edits for thousands of references in one resource.
     package static let bytesMax = 8 * 1024 * 1024

@@ -89,7 +89,10 @@ package struct IndexedVersion: Sendable {
             + EssentialMark.entries(of: served) + ParameterDefinition.entries(of: served, sidecar)
             + RoleMark.entries(of: served, sidecar) + NegatedMark.entries(of: served)
         let isScreened = patient != nil || row.type == "Medication"
-        let unclassified = isScreened ? UnclassifiedMark.entries(of: served) : []
+        var unclassified = isScreened ? UnclassifiedMark.entries(of: served) : []
+        if sidecar.origin != nil, sidecar.has(.unknown) {
+            unclassified.append(UnclassifiedMark.copy)
+        }
         let isUnfiled = patient == nil && sidecar.origin == nil
         let identifiers = isUnfiled ? PatientIdentifierMark.entries(of: served, row) : []
         let found = SearchIndexer.entries(of: served, parameters: parameters) + marks

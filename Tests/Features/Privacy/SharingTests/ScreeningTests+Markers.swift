@@ -29,13 +29,16 @@ private struct Planted {
     private static let dosages =
         #"[{"text":"1 tablet twice daily"},{"text":"1 daily for @","patientInstruction":"@","#
         + #""additionalInstruction":[\#(local)],"route":\#(local),"timing":{"code":\#(local),"#
-        + #""repeat":{"frequency":3}},"doseAndRate":[{"doseQuantity":{"value":7.25,"unit":"@"}}]}]"#
+        + #""repeat":{"frequency":3}},"doseAndRate":[{"doseQuantity":{"value":7.25,"code":"@","#
+        + #""system":"http://unitsofmeasure.org","unit":"@"}}]}]"#
     private static let common =
         #""meta":{"source":"urn:@","tag":[{"code":"@","display":"@"}]},"#
         + #""text":{"status":"generated","#
         + #""div":"<div xmlns=\"http://www.w3.org/1999/xhtml\">@</div>"},"#
         + #""extension":[{"url":"urn:@","valueBoolean":true},"#
         + #"{"url":"urn:cairn:alert","valueString":"@"},"#
+        + #"{"url":"http://hl7.org/fhir/StructureDefinition/y","valueCode":"@"},"#
+        + #"{"url":"http://hl7.org/fhir/StructureDefinition/z","valueAddress":{"text":"@"}},"#
         + #"{"url":"http://hl7.org/fhir/StructureDefinition/x","valueMarkdown":"@"}],"#
         + #""identifier":[{"value":"@","type":\#(local),"assigner":{"display":"@"}}],"#
 
@@ -117,10 +120,39 @@ extension ScreeningTests.Stage {
             one.check(try await stored(one.written.record))
             one.check(try await mother.get(one.written.own).text)
             #expect(try await patient.get(one.written.own).shows(one.marker))
-            let search = "/fhir/\(one.written.name.prefix { $0 != "/" })?code:text=\(one.marker)"
-            #expect(try await !mother.get(search).shows(one.written.name))
+            for parameter in ["code:text=", "code=", "code=urn:example%7C", "identifier="] {
+                let search = "/fhir/\(one.written.name.prefix { $0 != "/" })?\(parameter)"
+                #expect(try await !mother.get(search + one.marker).shows(one.written.name))
+            }
         }
         #expect(try await !stored("\(ada)").contains("\(patient.id)"))
+    }
+
+    /// A code arrives with its name, and only what somebody wrote makes a copy incomplete.
+    func checkNames() async throws {
+        func coded(_ name: String) -> String {
+            #""code":{"coding":[{"system":"http://snomed.info/sct","code":"70704007","#
+                + #""display":"\#(name)"},{"system":"urn:example","code":"local"}]},"#
+                + #""text":{"status":"generated","#
+                + #""div":"<div xmlns=\"http://www.w3.org/1999/xhtml\">Made up</div>"}"#
+        }
+        for id in ["bea", "cem"] {
+            try await hospital.put("Patient", id, #","active":true"#)
+            try await hospital.put(
+                "Condition", id,
+                #","subject":{"reference":"Patient/\#(id)"},"# + coded("Verstauchung"))
+        }
+        let names = [
+            ("Sprain of wrist (disorder)", true), ("Verstauchung", true), ("Entzug", false),
+        ]
+        for (place, (name, goes)) in names.enumerated() {
+            let written = try await write("Condition", "named\(place)", coded(name))
+            #expect(try await stored(written.record).contains(name) == goes, "\(name)")
+            let records = clinic.node.records
+            let row = try records.row(named: written.record, type: "Condition")
+            let sidecar = try Sidecar(bytes: await records.vault.openSidecar(row.locator))
+            #expect(sidecar.has(.excerpt) && sidecar.has(.incomplete) != goes, "\(name)")
+        }
     }
 
     private struct Case {

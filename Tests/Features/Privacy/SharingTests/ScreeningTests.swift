@@ -133,9 +133,31 @@ struct ScreeningTests {
         }
     }
 
+    private func writeOrdinary(_ stage: Stage) async throws -> [Written] {
+        [
+            try await stage.write(
+                "MedicationRequest", "warfarin",
+                Self.order + #","medicationCodeableConcept":{"text":"Warfarin 5 mg tablet"},"#
+                    + #""reasonCode":[{"text":"atrial fibrillation"}],"#
+                    + #""dosageInstruction":[{"text":"1 tablet daily"}]"#),
+            try await stage.write(
+                "Encounter", "visit",
+                #""status":"finished","class":{"code":"AMB"},"#
+                    + #""type":[{"text":"Outpatient visit"}]"#),
+            try await stage.write(
+                "Observation", "result",
+                #""status":"final","code":\#(Self.glucose),"valueString":"Negative""#),
+            try await stage.write(
+                "AllergyIntolerance", "abacavir",
+                #""code":{"coding":[{"system":"http://www.whocc.no/atc","code":"J05AF06"}]},"#
+                    + #""note":[{"text":"Since the detox"}]"#),
+        ]
+    }
+
     @Test func unknownTextStaysWhereverItIsWritten() async throws {
         try await withStage { stage in
             try await stage.plantMarkers()
+            try await stage.checkNames()
             var hidden: [(Written, String)] = []
             for await one in Soak.cases(usual: Self.places.count, long: 400) {
                 var random = one.random
@@ -155,24 +177,7 @@ struct ScreeningTests {
                 + #""coding":[{"system":"http://www.whocc.no/atc","code":"N02BE01"}]}"#
             hidden.append(
                 (try await stage.write("MedicationRequest", "atc", Self.order + miscoded), "ATC"))
-            let ordinary = [
-                try await stage.write(
-                    "MedicationRequest", "warfarin",
-                    Self.order + #","medicationCodeableConcept":{"text":"Warfarin 5 mg tablet"},"#
-                        + #""reasonCode":[{"text":"atrial fibrillation"}],"#
-                        + #""dosageInstruction":[{"text":"1 tablet daily"}]"#),
-                try await stage.write(
-                    "Encounter", "visit",
-                    #""status":"finished","class":{"code":"AMB"},"#
-                        + #""type":[{"text":"Outpatient visit"}]"#),
-                try await stage.write(
-                    "Observation", "result",
-                    #""status":"final","code":\#(Self.glucose),"valueString":"Negative""#),
-                try await stage.write(
-                    "AllergyIntolerance", "abacavir",
-                    #""code":{"coding":[{"system":"http://www.whocc.no/atc","code":"J05AF06"}]},"#
-                        + #""note":[{"text":"Since the detox"}]"#),
-            ]
+            let ordinary = try await writeOrdinary(stage)
             try await stage.drain()
             for (written, why) in hidden {
                 #expect(try await stage.doctor.get(written.copy).status == 404, "\(why)")
@@ -196,6 +201,20 @@ struct ScreeningTests {
                 report.shows(
                     "interaction", "only part", "kept back a medicine", "Sensitive records"),
                 "\(report.text)")
+
+            // What comes for one doctor does not widen the share with all the others.
+            let trusted = try await stage.clinic.enrol(.practitioner)
+            try await stage.patient.consent(
+                about: "ada",
+                #""type":"permit","securityLabel":[{"code":"N"},{"code":"R"}],"#
+                    + #""actor":[{"reference":{"identifier":{"system":"urn:cairn:person","#
+                    + #""value":"\#(trusted.id)"}}},{"reference":{"identifier":{"#
+                    + #""system":"urn:cairn:member","value":"\#(stage.clinic.id)"}}}]"#)
+            try await trusted.wait(hidden[0].0.copy, for: "subject")
+            try await trusted.wait(ordinary[3].copy, for: "Since the detox")
+            #expect(try await stage.doctor.get(hidden[0].0.copy).status == 404)
+            let allergy = try await stage.doctor.get(ordinary[3].copy)
+            #expect(allergy.shows("J05AF06") && !allergy.shows("Since the detox"))
 
             try await stage.patient.consent(about: "ada", toAll: stage.clinic)
             for (written, _) in hidden { try await stage.doctor.wait(written.copy, for: "subject") }

@@ -121,22 +121,36 @@ struct Arrivals {
     }
 
     /// Whether a version has more than the excerpt of it that is here. Only the newest is replaced,
-    /// so that two shares cannot displace each other's history for ever.
+    /// so that two shares cannot displace each other's history for ever. A chosen version also
+    /// replaces the same one of a consent or an emergency, since no terms say that it was chosen.
     private mutating func outgrows(
         _ held: VersionRow, _ wire: WireSharedVersion, _ keys: ArrivingVersion, _ place: Place
     ) async throws -> Bool {
         guard held.type != "Binary", try receiver.index.current(record: held.record) == held,
             case let old = try Sidecar(bytes: await receiver.vault.openSidecar(held.locator)),
-            old.isExcerpt, let origin = old.origin
+            let origin = old.origin,
+            case let isChosen = try old.has(.unclassified) && kind(of: share) == .share
+                && [.consent, .emergency].contains(kind(of: origin.share)),
+            old.has(.excerpt) || isChosen
         else { return false }
         if wire.segments.first?.number == 0 {
             let new = try beside(wire, keys, place)
-            if new.isExcerpt, new.contentBytes <= old.contentBytes { return false }
+            let isFuller = !new.has(.excerpt) || new.contentBytes > old.contentBytes
+            guard old.has(.excerpt) && isFuller || isChosen && new.has(.unclassified) else {
+                return false
+            }
         }
         if wire.segments.first?.final == true {
             outgrown[origin.share, default: []].insert(held.record)
         }
         return true
+    }
+
+    private func kind(of share: Digest) throws -> AccessRule.Kind? {
+        if let basis = try receiver.state.basis(share) {
+            return AccessRule.Kind(rawValue: basis.opened.kind)
+        }
+        return receiver.table.share(share).map { $0.isByEmergency ? .emergency : .share }
     }
 
     private mutating func pass(_ wire: WireSharedVersion, _ place: Place) {
@@ -193,7 +207,7 @@ struct Arrivals {
         _ place: Place, _ keys: ArrivingVersion, _ beside: WireSharedSidecar, _ content: [UInt8],
         held: HeldCopy? = nil
     ) throws {
-        guard !beside.isExcerpt else { return try add(excerpt: content, place, keys, beside) }
+        guard !beside.has(.excerpt) else { return try add(excerpt: content, place, keys, beside) }
         let isOpened = place.commitment.opens(content, secret: keys.secret) {
             ElementLines.visit(content, $0)
         }
@@ -332,8 +346,8 @@ struct Arrivals {
 }
 
 extension WireSharedSidecar {
-    fileprivate var isExcerpt: Bool {
-        form == Sidecar.Form.fhirJSON.rawValue && mediaType == Sidecar.excerptType
+    fileprivate func has(_ trait: CopyTrait) -> Bool {
+        form == Sidecar.Form.fhirJSON.rawValue && trait.isAmong(mediaType)
     }
 }
 

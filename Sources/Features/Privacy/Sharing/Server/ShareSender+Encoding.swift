@@ -31,7 +31,12 @@ extension ShareSender {
                 guard try isMeant(stored) else { return nil }
                 var beside = try await beside(stored, adding: classes, naming: maySay)
                 if let patient { try file(&beside, of: stored, under: patient) }
-                if let excerpt = try abridging(stored) {
+                let excerpt = try abridging(stored)
+                if stored.sidecar.form == .fhirJSON {
+                    beside.mediaType = CopyTrait.words(
+                        for: try access.unclassified(in: stored), in: excerpt)
+                }
+                if let excerpt {
                     return try self.version(wire, excerpt, of: stored, beside, under: ring)
                 }
                 wire.beside = try vault.sealBeside(Wire.encode(beside), row.locator).field
@@ -61,7 +66,6 @@ extension ShareSender {
         let named = Set(
             ReferenceFinder.references(in: try JSONDocument(parsing: kept).root).map(\.text))
         var beside = whole
-        beside.mediaType = Sidecar.excerptType
         beside.contentBytes = UInt64(kept.count)
         beside.references.removeAll { $0.text != Medicine.mark && !named.contains($0.text) }
         var wire = place

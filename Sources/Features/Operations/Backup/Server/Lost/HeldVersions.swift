@@ -12,6 +12,8 @@ struct HeldVersions: MemberCallHandler {
         var transaction: Digest?
         /// The Patient under which the holder has filed the copy.
         var patient: Identifier?
+        /// An excerpt cannot be taken back, but must be destroyed like any stranded copy.
+        var isExcerpt: Bool?
         var offset = 0
     }
 
@@ -39,13 +41,13 @@ struct HeldVersions: MemberCallHandler {
         if call.name == Self.list {
             var held = [Item]()
             for item in try call.question(as: [Item].self).prefix(Self.itemsMax) {
-                guard let (row, place) = try copy(item, of: call.member),
-                    try await !Sidecar(bytes: records.vault.openSidecar(row.locator)).isExcerpt
-                else { continue }
+                guard let (row, place) = try copy(item, of: call.member) else { continue }
+                let sidecar = try Sidecar(bytes: await records.vault.openSidecar(row.locator))
                 held.append(
                     Item(
                         record: item.record, version: item.version, transaction: place.transaction,
-                        patient: try patient(of: row, at: call.member)))
+                        patient: try patient(of: row, at: call.member),
+                        isExcerpt: sidecar.has(.excerpt)))
             }
             return held
         }

@@ -61,7 +61,7 @@ struct ReturnedVersion {
         var sidecar = Sidecar(
             record: copy.record, version: copy.version, type: copy.type, fhirID: fhirID,
             lastUpdatedMs: copy.lastUpdatedMs, form: copy.form, author: copy.author)
-        sidecar.mediaType = copy.mediaType
+        if copy.form.isFile { sidecar.mediaType = copy.mediaType }
         sidecar.contentBytes = copy.contentBytes
         sidecar.sensitivity = copy.sensitivity
         if let current {

@@ -127,7 +127,7 @@ final class VersionRecovery: PrimaryWorker, ErasureParticipant {
     {
         guard let transaction = try records.reader.written(id) else { return [] }
         let attachment = transaction.attachment
-        let wanted = Set(items.map(\.record))
+        let wanted = Set(items.filter { $0.isExcerpt != true }.map(\.record))
         guard try !wasRepeated(transaction) else { return [] }
         var versions = [ReturnedVersion]()
         var isWhole = true

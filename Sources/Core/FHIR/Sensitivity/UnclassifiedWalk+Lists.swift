@@ -1,0 +1,70 @@
+/// What the walk lets pass, and what weighs less than a topic. Everything else stays.
+extension UnclassifiedWalk {
+    /// Longer text is prose, even where a name is expected.
+    static let termBytesMax = 120
+
+    /// Types that are of use with nothing but their `topics`, numbers and dates.
+    static let coded: Set<String> = [
+        "Condition", "DiagnosticReport", "Encounter", "Immunization", "MedicationAdministration",
+        "MedicationDispense", "MedicationRequest", "MedicationStatement", "Observation",
+        "Procedure", "ServiceRequest",
+    ]
+    static let topics: Set<String> = [
+        "code", "contained", "medicationCodeableConcept", "medicationReference",
+        "modifierExtension", "vaccineCode",
+    ]
+    /// Nobody can treat a patient safely without these, whatever they say.
+    static let essential: [String: Set<String>] = [
+        "AllergyIntolerance": ["code"],
+        "AllergyIntolerance.reaction": ["manifestation", "substance"],
+        "Patient": ["identifier", "photo"],
+    ]
+    /// Resources that describe who and where, not what.
+    static let parties: Set<String> = [
+        "Coverage", "Location", "Organization", "Patient", "Practitioner", "PractitionerRole",
+        "RelatedPerson",
+    ]
+    /// Datatypes whose strings are names, addresses and numbers.
+    static let inertTypes: Set<String> = [
+        "Address", "ContactPoint", "HumanName", "SampledData",
+    ]
+    /// Elements that qualify a finding without stating one.
+    static let qualifiers: Set<String> = [
+        "category", "class", "clinicalStatus", "courseOfTherapyType",
+        "dataAbsentReason", "doseNumberString", "form", "function", "interpretation", "laterality",
+        "method", "modality", "priority", "referenceRange", "relationship", "role",
+        "seriesDosesString", "severity", "sopClass", "verificationStatus",
+    ]
+    static let serials: Set<String> = [
+        "distinctIdentifier", "linkId", "lotNumber", "modelNumber", "serialNumber",
+    ]
+    static let directions: Set<String> = [
+        "bodySite", "dosage", "dosageInstruction", "route", "site", "statusReason",
+    ]
+    /// References whose display names a finding.
+    static let reasons: Set<String> = [
+        "about", "addresses", "condition", "detail", "focus", "reasonReference", "supportingInfo",
+        "supportingInformation",
+    ]
+    /// Datatypes that cannot hold words.
+    static let wordless: Set<String> = [
+        "boolean", "date", "dateTime", "decimal", "instant", "integer", "oid", "positiveInt",
+        "time", "unsignedInt", "uuid",
+    ]
+
+    /// Whether a code system or an extension is one of the standards' own, or Cairn's.
+    static func isAdministrative(_ system: String) -> Bool {
+        let clinical = ["/sid/", "icd", "urn:cairn:codes:", "urn:cairn:question"]
+        guard !clinical.contains(where: { system.contains($0) }) else { return false }
+        return [
+            "http://terminology.hl7.org/", "http://hl7.org/fhir/", "http://dicom.nema.org/",
+            "http://unitsofmeasure.org", "urn:ietf:", "urn:iso:", "urn:cairn:",
+        ].contains(where: { system.hasPrefix($0) })
+    }
+
+    /// Whether an extension is one of Cairn's own that hold neither typed text nor a file.
+    static func isBookkeeping(_ url: String) -> Bool {
+        url.hasPrefix("urn:cairn:")
+            && !["reason", "comment", "file", "original"].contains { url.contains($0) }
+    }
+}
