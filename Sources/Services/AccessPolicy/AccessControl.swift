@@ -167,20 +167,7 @@ package final class AccessControl: Sendable {
         _ caller: AccessCaller, _ environment: PolicyEnvironment, _ moment: Int?,
         _ granted: [AccessRule], _ steps: [AccessStep], isWhole: Bool
     ) throws -> AccessDecision {
-        var question = AccessQuestion(
-            caller, request.purpose, operation, record: data.record, custodian: member,
-            timeMs: clock())
-        question.isInScope = try isInScope(data, request, caller)
-        question.isOwn = request.isOwn(data)
-        question.sensitivity = data.sensitivity
-        question.dataMs = data.dataMs
-        if environment.limitsRoles, RoleLimits.apply(to: caller),
-            !data.sensitivity.isEmpty || !environment.unlimitedTypes.contains(data.type)
-        {
-            question.roleFit = try RoleLimits.fit(data, caller) {
-                try data.entries ?? records.index.ask { try $0.entries(data.record) }
-            }
-        }
+        var question = try question(data, operation, request, caller, environment)
         var rules = try rules(about: data.subject, for: caller, since: moment, granted: granted)
         if let id = data.share {
             guard let share = shares.share(id), let custodian = Identifier(share.custodian) else {
@@ -225,6 +212,28 @@ package final class AccessControl: Sendable {
         else { return decision }
         question.isTreating = true
         return Access.decide(question, at: environment, under: widened, steps: steps)
+    }
+
+    /// What is asked about a record, as far as that does not depend on the rules.
+    private func question(
+        _ data: AccessedData, _ operation: AccessOperation, _ request: AccessRequest,
+        _ caller: AccessCaller, _ environment: PolicyEnvironment
+    ) throws -> AccessQuestion {
+        var question = AccessQuestion(
+            caller, request.purpose, operation, record: data.record, custodian: member,
+            timeMs: clock())
+        question.isInScope = try isInScope(data, request, caller)
+        question.isOwn = request.isOwn(data)
+        question.sensitivity = data.sensitivity
+        question.dataMs = data.dataMs
+        if environment.limitsRoles, RoleLimits.apply(to: caller),
+            !data.sensitivity.isEmpty || !environment.unlimitedTypes.contains(data.type)
+        {
+            question.roleFit = try RoleLimits.fit(data, caller) {
+                try data.entries ?? records.index.ask { try $0.entries(data.record) }
+            }
+        }
+        return question
     }
 
     private func isInScope(_ data: AccessedData, _ request: AccessRequest, _ caller: AccessCaller)

@@ -93,6 +93,12 @@ package struct TokenHead {
     let height: UInt64
     /// Milliseconds since 1970.
     package let timeMs: UInt64
+
+    package init(epoch: Identifier, height: UInt64, timeMs: UInt64) {
+        self.epoch = epoch
+        self.height = height
+        self.timeMs = timeMs
+    }
 }
 
 extension TokenHead {
@@ -106,7 +112,8 @@ extension TokenHead {
     /// The head's token.
     package static func token(root: SymmetricKey) throws -> Digest { try keys(root).token(.head) }
 
-    func sealed(root: SymmetricKey) throws -> (token: Digest, posting: [UInt8]) {
+    /// The head's token and its encrypted posting.
+    package func sealed(root: SymmetricKey) throws -> (token: Digest, posting: [UInt8]) {
         let keys = try Self.keys(root)
         let token = keys.token(.head)
         var bytes = [UInt8]()

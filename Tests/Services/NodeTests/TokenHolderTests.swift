@@ -1,8 +1,8 @@
-import FeatureKit
 import Foundation
 import LedgerCore
 @testable import NodeSupport
 @testable import NodeTestSupport
+@testable import FeatureKit
 @testable import RecordStore
 import Synchronization
 import Testing

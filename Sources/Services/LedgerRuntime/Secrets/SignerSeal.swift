@@ -10,7 +10,7 @@ import Vault
 /// The key is derived from the storage root key, which a member's nodes share, its backups need and
 /// a rotation keeps. Each value has a fresh nonce, so no two of them can be linked.
 package struct SignerSeal: Sendable {
-    /// Transactions are padded to a multiple of this, so that a wallet's and a passkey's look alike.
+    /// Transactions are padded to a multiple of this, so that wallets and passkeys look alike.
     private static let paddingBytes = 1_024
     /// The byte between a transaction and its padding of zeros.
     private static let endMark: UInt8 = 0x80

@@ -162,7 +162,8 @@ struct IndexCheck {
             !entry.parameter.hasPrefix(CustomParameter.entryPrefix)
                 || indexed.contains(String(entry.parameter.prefix { $0 != ":" }))
         }
-        guard record.hasItsKeys, digest(used) == newest.entries || !isCurrent
+        // Some entries name the patient, whom only the index knows for an overlooked version.
+        guard record.hasItsKeys, digest(used) == newest.entries || !isCurrent || newest.isOverlooked
         else { return "the search rows differ from the record's content" }
         return nil
     }

@@ -168,12 +168,12 @@ package final class RecordIndex: Sendable {
     }
 
     /// Visits every patient's identifiers and record locators.
-    func forEachPatientEntry(
+    package func forEachPatientEntry(
         _ visit: (_ patient: Identifier, _ entry: PatientEntry) throws -> Void
     ) throws { try ask { try $0.forEachPatientEntry(visit) } }
 
     /// The root key from which token index keys are derived.
-    var rootOfOtherIndices: SymmetricKey? { index.rootOfOtherIndices }
+    package var rootOfOtherIndices: SymmetricKey? { index.rootOfOtherIndices }
 
     /// Adds published blocks in one index transaction.
     func apply(_ blocks: [PublishedBlock]) throws {

@@ -182,7 +182,8 @@ import Testing
                 #expect(reply.status == (isValid ? 204 : 403), "\(reply.text)")
                 guard isValid else { continue }
                 if ends { rules.removeFirst() } else { rules.append(id) }
-                let stamps = try #require(try clinic.node.records.reader.written(id)).stamps
+                let written = try #require(try clinic.node.records.reader.written(id))
+                let stamps = clinic.node.records.state.signed(written).stamps
                 let keys = try #require(try clinic.node.people.person(invitation.person)).keys
                 #expect(stamps.map(\.key) == keys.map(\.id) && keys.map(\.scheme) == [.ed25519])
             }

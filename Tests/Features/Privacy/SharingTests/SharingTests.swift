@@ -264,6 +264,7 @@ struct SharingTests {
                 + #""content":[{"attachment":{"title":"Letter"}}]"#)
         _ = try await hospital.share(
             "\(patient)", ["DocumentReference/letter"], with: clinic.member)
+        try await clinic.openAllCharts()
         let nurse = Viewer(clinic.node, [.nurse])
         var files: [Identifier] = []
         for _ in 0..<2 {

@@ -44,7 +44,7 @@ struct HandedPacks: Sendable {
     /// How long the note of a pack that cannot be reported outlasts its expiry. By then the key of
     /// its fill's memo is gone too.
     private static let keptMs = Duration.days(400).ms
-    private static let reportPause = Duration.seconds(3_600)
+    private static let reportPause = Duration.hours(1)
 
     private let ledger: PrescriptionLedger
     private let packs: SupplyChain

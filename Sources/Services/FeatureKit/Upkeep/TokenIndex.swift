@@ -2,6 +2,7 @@ import CivilTime
 import Crypto
 import LedgerCore
 import NodeSupport
+package import RecordStore
 import SearchIndex
 import Synchronization
 package import Vault
