@@ -1,7 +1,7 @@
 """Headless Chromium, driven over WebDriver (W3C) by Debian's chromium-driver. For scripts."""
 import base64
 import json
-import re
+import socket
 import subprocess
 import sys
 import time
@@ -62,10 +62,12 @@ class Browser:
 
 
 def driver():
-    """chromedriver on a port that is free."""
-    program = subprocess.Popen(["chromedriver", "--port=0"], text=True, stdout=subprocess.PIPE)
-    for line in program.stdout:
-        found = re.search(r"successfully on port (\d+)\.", line)
-        if found:
-            return program, int(found[1])
+    """chromedriver on a port that is free. Left to itself, it picks one that is free only for IPv6."""
+    with socket.socket() as reserved:
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind(("127.0.0.1", 0))
+        port = reserved.getsockname()[1]
+        program = subprocess.Popen(["chromedriver", f"--port={port}"], text=True, stdout=subprocess.PIPE)
+        if any("started successfully" in line for line in program.stdout):
+            return program, port
     sys.exit("chromedriver did not start")
