@@ -81,7 +81,8 @@ struct ChartResults {
                 ]
                 .compactMap(\.self).joined(separator: " · ")
             }
-        let report = [reading.shownTitle, reading.finding, localized("Critical")].compactMap(\.self)
+        let report = [reading.shownTitle, reading.finding, localized("Critical"), stored.gap]
+            .compactMap(\.self)
         return Critical(
             reference: stored.row.reference, title: reading.shownTitle,
             text: values.isEmpty ? report.joined(separator: " · ") : values.joined(separator: "; "),
@@ -97,7 +98,8 @@ struct ChartResults {
             let when = reading.time.start.map(Local.date) ?? localized("undated")
             return WorkItem(
                 reading.shownTitle, path: "#\(stored.row.reference)",
-                detail: Local.joined([reading.finding, when].compactMap(\.self), separator: " · "),
+                detail: Local.joined(
+                    [reading.finding, when, stored.gap].compactMap(\.self), separator: " · "),
                 badge: reading.state == "final" ? nil : reading.state.map(translatedTerm))
         }
     }

@@ -154,6 +154,7 @@ struct Summary {
                 !line.sources.contains(where: merged[place].sources.contains)
             {
                 merged[place].sources += line.sources
+                if line.isExcerpt { merged[place].isExcerpt = true }
             } else {
                 places[key] = merged.count
                 merged.append(line)

@@ -77,8 +77,11 @@ package struct MedicationEntry: Sendable {
     }
 
     /// The caveat and the directions: what a list shows beside the name.
-    package var detail: String? {
-        DosageText.joined([caveat.map(translated), DosageText.shown(json)], ", ")
+    package var detail: String? { DosageText.joined([caveat.map(translated), directions], ", ") }
+
+    /// How to take it. It says so if a part of the record stayed with its custodian.
+    package var directions: String? {
+        DosageText.joined([DosageText.shown(json), stored.gap], ", ")
     }
 
     /// The transaction entry that stops one of this member's records.

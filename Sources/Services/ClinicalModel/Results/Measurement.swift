@@ -23,6 +23,7 @@ package struct Measurement {
     private let subject: Identifier?
     private var spread: String?
     private let isPatientReported: Bool
+    private let gap: String?
 
     package static let systolic = "8480-6"
     package static let diastolic = "8462-4"
@@ -34,14 +35,15 @@ package struct Measurement {
     package var isCancelled: Bool { status == "cancelled" }
     package var valueWithUnit: String { unit.isEmpty ? value : "\(value) \(unit)" }
     /// The status if it is preliminary, amended or corrected, else a mean's minimum and maximum. A
-    /// note follows if the value is patient-reported.
+    /// note follows if the value is patient-reported, or its record incomplete.
     package var remark: String? {
         let told = [
             translatable("preliminary"), translatable("amended"), translatable("corrected"),
         ]
         let note = told.contains(status) ? localized(key: status) : spread
-        return isPatientReported
-            ? Local.joined([note, localized("patient-reported")].compactMap(\.self)) : note
+        let notes = [note, isPatientReported ? localized("patient-reported") : nil, gap]
+            .compactMap(\.self)
+        return notes.isEmpty ? nil : Local.joined(notes)
     }
 
     /// Its `bounds` in another unit; `nil` if it has none, or they do not convert.
@@ -139,6 +141,7 @@ package struct Measurement {
         }
         reference = stored.row.reference
         subject = stored.sidecar.patient
+        gap = stored.gap
         self.value = value
         title = translatedTerm(reading.name(of: part["code"]) ?? reading.title)
         test =

@@ -160,12 +160,15 @@ import VaultSharing
         #expect(try stage.insurerHas("Encounter", "worded"))
         #expect(try await !stage.officer.get(visit.path).shows("Entzug"))
 
+        try await stage.condition("uncited")
         var consent = ConsentDraft()
         consent.provision.role = "insurer-officer"
         consent.provision.purposes = ["hpaymt"]
         consent.provision.sensitivity = Choice<Sensitivity>.all.codes
         let given = try await stage.patientSigns(consent)
         try await stage.officer.wait(second.path, for: "seropositiva")
+        try await stage.officer.wait(visit.path, for: "Entzug")
+        #expect(try !stage.insurerHas("Condition", "uncited") && !stage.insurerHas("Patient", "41"))
         var command = WireBasisCommand()
         command.end.basis = given.bytes.field
         command.end.reason = "withdrawn"

@@ -128,10 +128,12 @@ final class Story {
     /// Promises what holds for any record, and that she and her doctor see the marker at a path.
     func add(_ marker: Marker, in record: String, shownAt path: String? = nil) {
         let path = path ?? "/fhir/\(record)"
+        // A share for treatment has no invoices.
+        let readers: [Reader] = [.ada, .doctor] + (record.type == "Invoice" ? [] : [.specialist])
         add(
             Promise(
                 marker: marker, record: record, readers: .readers(of: record.type),
-                shown: [(.ada, path), (.doctor, path), (.specialist, path)]))
+                shown: readers.map { ($0, path) }))
     }
 
     /// Makes a reader the approver of a record's release.

@@ -93,12 +93,15 @@ private struct Planted {
 }
 
 extension ScreeningTests.Stage {
+    /// Each kind of record goes once for a claim and once by a share.
+    static let markerCases = 2 * Planted.all.count
+
     /// No marker reaches an insurer, a guardian or a grantee, and the coded facts reach all three.
     /// It leaves the patient shared with the clinic.
-    func plantMarkers() async throws {
+    func plantMarkers(_ cases: SeededCases) async throws {
         var insured: [Case] = []
         var shared: [Case] = []
-        for await one in Soak.cases(usual: 2 * Planted.all.count, long: 4 * Planted.all.count) {
+        for await one in cases {
             var random = one.random
             let planted = Planted.all[one.number / 2 % Planted.all.count]
             let marker = String((0..<9).compactMap { _ in "jkqvwxz".randomElement(using: &random) })
@@ -153,6 +156,44 @@ extension ScreeningTests.Stage {
             let sidecar = try Sidecar(bytes: await records.vault.openSidecar(row.locator))
             #expect(sidecar.has(.excerpt) && sidecar.has(.incomplete) != goes, "\(name)")
         }
+    }
+
+    /// A clinician sees that a medicine's directions or a result's comment stayed back.
+    func checkGaps() async throws {
+        let ada = try hospital.node.records.row(named: "ada", type: "Patient").record
+        let medicines = try await doctor.page("/care/patients/\(ada)/medicines")
+        #expect(medicines.contains(", incomplete</p>"), "\(medicines)")
+        let chart = try await doctor.page("/patients/\(ada)")
+        #expect(chart.contains(", incomplete"), "\(chart)")
+        #expect(chart.contains("<small>incomplete</small>"), "\(chart)")
+    }
+
+    /// Her policy, studies and consents go only by name, but an advance directive goes by itself.
+    func checkAffairs() async throws {
+        let ada = #"{"reference":"Patient/ada"}"#
+        func consent(_ scope: String) -> String {
+            #","status":"inactive","scope":{"coding":[{"code":"\#(scope)","system":"#
+                + #""http://terminology.hl7.org/CodeSystem/consentscope"}]},"#
+                + #""category":[{"coding":[{"system":"http://loinc.org","code":"59284-0"}]}],"#
+                + #""policyRule":{"coding":[{"code":"OPTIN"}]},"patient":\#(ada)"#
+        }
+        let affairs = [
+            "Coverage": #","status":"active","beneficiary":\#(ada),"payor":[\#(ada)]"#,
+            "Invoice": #","status":"issued","subject":\#(ada)"#,
+            "Consent": consent("research"),
+        ]
+        for (type, elements) in affairs { try await hospital.put(type, "affair", elements) }
+        let directive = try await hospital.put("Consent", "directive", consent("adr"))
+        try await share("&include=all")
+        try await drain()
+        _ = try await stored("\(directive)")
+        let records = hospital.node.records
+        for type in affairs.keys {
+            let record = try records.row(named: "affair", type: type).record
+            #expect(try clinic.node.records.index.current(record: record) == nil, "\(type)")
+        }
+        try await share("&include=Coverage/affair")
+        _ = try await stored("\(try records.row(named: "affair", type: "Coverage").record)")
     }
 
     private struct Case {

@@ -156,7 +156,9 @@ struct ScreeningTests {
 
     @Test func unknownTextStaysWhereverItIsWritten() async throws {
         try await withStage { stage in
-            try await stage.plantMarkers()
+            try await stage.plantMarkers(
+                Soak.cases(usual: Stage.markerCases, long: 2 * Stage.markerCases))
+            try await stage.checkGaps()
             try await stage.checkNames()
             var hidden: [(Written, String)] = []
             for await one in Soak.cases(usual: Self.places.count, long: 400) {
@@ -202,27 +204,31 @@ struct ScreeningTests {
                     "interaction", "only part", "kept back a medicine", "Sensitive records"),
                 "\(report.text)")
 
-            // What comes for one doctor does not widen the share with all the others.
-            let trusted = try await stage.clinic.enrol(.practitioner)
-            try await stage.patient.consent(
-                about: "ada",
-                #""type":"permit","securityLabel":[{"code":"N"},{"code":"R"}],"#
-                    + #""actor":[{"reference":{"identifier":{"system":"urn:cairn:person","#
-                    + #""value":"\#(trusted.id)"}}},{"reference":{"identifier":{"#
-                    + #""system":"urn:cairn:member","value":"\#(stage.clinic.id)"}}}]"#)
-            try await trusted.wait(hidden[0].0.copy, for: "subject")
-            try await trusted.wait(ordinary[3].copy, for: "Since the detox")
-            #expect(try await stage.doctor.get(hidden[0].0.copy).status == 404)
-            let allergy = try await stage.doctor.get(ordinary[3].copy)
-            #expect(allergy.shows("J05AF06") && !allergy.shows("Since the detox"))
-
-            try await stage.patient.consent(about: "ada", toAll: stage.clinic)
-            for (written, _) in hidden { try await stage.doctor.wait(written.copy, for: "subject") }
-            try await stage.doctor.wait(ordinary[3].copy, for: "Since the detox")
-            let whole = try await stage.check("fluconazole").text
-            #expect(
-                !whole.contains("only part") && !whole.contains("Sensitive records"), "\(whole)")
+            try await widen(stage, to: hidden.map(\.0), ordinary)
         }
+    }
+
+    private func widen(_ stage: Stage, to hidden: [Written], _ ordinary: [Written]) async throws {
+        // What comes for one doctor does not widen the share with all the others.
+        let trusted = try await stage.clinic.enrol(.practitioner)
+        try await stage.patient.consent(
+            about: "ada",
+            #""type":"permit","securityLabel":[{"code":"N"},{"code":"R"}],"#
+                + #""actor":[{"reference":{"identifier":{"system":"urn:cairn:person","#
+                + #""value":"\#(trusted.id)"}}},{"reference":{"identifier":{"#
+                + #""system":"urn:cairn:member","value":"\#(stage.clinic.id)"}}}]"#)
+        try await trusted.wait(hidden[0].copy, for: "subject")
+        try await trusted.wait(ordinary[3].copy, for: "Since the detox")
+        #expect(try await stage.doctor.get(hidden[0].copy).status == 404)
+        let allergy = try await stage.doctor.get(ordinary[3].copy)
+        #expect(allergy.shows("J05AF06") && !allergy.shows("Since the detox"))
+
+        try await stage.patient.consent(about: "ada", toAll: stage.clinic)
+        for written in hidden { try await stage.doctor.wait(written.copy, for: "subject") }
+        try await stage.doctor.wait(ordinary[3].copy, for: "Since the detox")
+        let whole = try await stage.check("fluconazole").text
+        #expect(
+            !whole.contains("only part") && !whole.contains("Sensitive records"), "\(whole)")
     }
 
     private static func note(_ text: String, _ more: String = "") -> String {
@@ -324,6 +330,11 @@ struct ScreeningTests {
                     + #""data":"T24gVHJ1dmFkYQ=="}}]"#)
             let preview = try await stage.sharer.post("/api/v1/shares?subject=ada&preview=true")
             #expect(preview.shows("Lives alone", "HIV positive", "On Truvada"), "\(preview.text)")
+            #expect(preview.shows("goes without: note", "stays back whole"), "\(preview.text)")
+            let marked = try preview.json.items("preview").filter {
+                $0["looksSensitive"]?.bool == true
+            }
+            #expect(marked.contains { $0.at("record") == telling.name })
             let wrong = try await stage.sharer.post(
                 "/api/v1/shares?subject=ada&include=Patient/ada")
             #expect(wrong.status == 422)
@@ -340,26 +351,31 @@ struct ScreeningTests {
             try await stage.doctor.wait(problem.copy, for: "SUBSETTED")
             #expect(try await !stage.doctor.get(problem.copy).shows("Moved"))
 
-            // A consent to a class brings the medicines that have its label.
-            let medicine = try await stage.write(
-                "MedicationRequest", "prep",
-                Self.order + #","medicationCodeableConcept":{"text":"Truvada"}"#)
-            try await stage.patient.consent(about: "ada", toAll: stage.clinic, label: "HIV")
-            try await stage.doctor.wait(medicine.copy, for: "Truvada")
-
-            // The formulary labels a brand, unless the medicine has other uses too.
-            let index = stage.hospital.node.records.index
-            var copies: [String] = []
-            for (name, classes) in [("Amitriptyline", []), ("Zoloft 50 mg tablets", ["psy"])] {
-                let id = "m\(copies.count)"
-                let elements = Self.order + #","medicationCodeableConcept":{"text":"\#(name)"}"#
-                copies.append(try await stage.write("MedicationRequest", id, elements).copy)
-                let found = try index.found(type: "MedicationRequest", fhirID: id)
-                #expect(found?.data.sensitivity.codes == classes, "\(name)")
-            }
-            try await stage.patient.consent(about: "ada", toAll: stage.clinic, label: "PSY")
-            try await stage.doctor.wait(copies[1], for: "Zoloft")
-            #expect(try await stage.doctor.get(copies[0]).status == 404)
+            try await consentToClasses(stage)
+            try await stage.checkAffairs()
         }
+    }
+
+    private func consentToClasses(_ stage: Stage) async throws {
+        // A consent to a class brings the medicines that have its label.
+        let medicine = try await stage.write(
+            "MedicationRequest", "prep",
+            Self.order + #","medicationCodeableConcept":{"text":"Truvada"}"#)
+        try await stage.patient.consent(about: "ada", toAll: stage.clinic, label: "HIV")
+        try await stage.doctor.wait(medicine.copy, for: "Truvada")
+
+        // The formulary labels a brand, unless the medicine has other uses too.
+        let index = stage.hospital.node.records.index
+        var copies: [String] = []
+        for (name, classes) in [("Amitriptyline", []), ("Zoloft 50 mg tablets", ["psy"])] {
+            let id = "m\(copies.count)"
+            let elements = Self.order + #","medicationCodeableConcept":{"text":"\#(name)"}"#
+            copies.append(try await stage.write("MedicationRequest", id, elements).copy)
+            let found = try index.found(type: "MedicationRequest", fhirID: id)
+            #expect(found?.data.sensitivity.codes == classes, "\(name)")
+        }
+        try await stage.patient.consent(about: "ada", toAll: stage.clinic, label: "PSY")
+        try await stage.doctor.wait(copies[1], for: "Zoloft")
+        #expect(try await stage.doctor.get(copies[0]).status == 404)
     }
 }

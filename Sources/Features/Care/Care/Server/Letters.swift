@@ -71,7 +71,7 @@ struct Letters: CareHandler {
                 ? localized("Medicine") : RequestPage.kind(of: record)
             let parts = [
                 reading.diagnosisTitle, reading.ending(nowMs: nowMs),
-                DosageText.shown(record.json) ?? reading.finding,
+                DosageText.shown(record.json) ?? reading.finding, record.stored.gap,
                 kind == nil ? LocalTime.words(reading.time.start) : nil,
             ]
             lines.append(

@@ -80,8 +80,9 @@ struct ShareOpenCommand: AsyncParsableCommand {
             Output.error(TerminalText.escaped(note) + "\n")
             if prepared.heldBack > 0 {
                 Output.error(
-                    "keeping back \(Counted.text(prepared.heldBack, "record")) with notes, files "
-                        + "or unknown terms; --preview lists them, and --include adds them\n")
+                    "keeping back all or part of "
+                        + Counted.text(prepared.heldBack, "record")
+                        + "; --preview lists them, and --include adds them\n")
             }
             let command = SharingContractCommand.share(
                 prepared, with: grantee.id, purpose: purpose, untilMs: untilMs)
@@ -94,7 +95,7 @@ struct ShareOpenCommand: AsyncParsableCommand {
     private func show(_ prepared: PreparedShare) {
         let heading =
             Counted.text(prepared.heldBack, "record")
-            + " would be kept back, besides any with a label"
+            + " would stay back whole or go without some text, besides any with a label"
         signing.output.tell(
             lines: [heading] + prepared.preview,
             [

@@ -1,15 +1,16 @@
 package import CairnKit
 
 /// The records that a share of a whole patient leaves out, wholly or in part, until somebody
-/// includes them: notes, files and unknown terms. It has only those that the reader may read, and
-/// none with a label.
+/// includes them: notes, files, unknown terms, and records of money, studies and consents. It has
+/// only those that the reader may read, and none with a label.
 package struct SharePreview: Sendable {
     /// One record, with the words by which somebody can judge it.
     package struct Item: Sendable {
         package let row: VersionRow
-        /// What it is, and its unclassified parts: `Hypertension: note "Lives alone"`.
+        /// What it is, and what stays: `Hypertension goes without: note "Lives alone"`.
         package let summary: String
-        /// Whether it has a sensitive keyword, or a medicine that is not known to be ordinary.
+        /// Whether it has a sensitive keyword or a medicine that is not known to be ordinary, or is
+        /// about money, a study or a consent.
         package let looksSensitive: Bool
     }
 
@@ -31,7 +32,9 @@ package struct SharePreview: Sendable {
             // guardianship counts only here.
             try !$0.row.deleted && !["Provenance", "RelatedPerson"].contains($0.row.type)
                 && $0.data.share == nil
-                && $0.data.sensitivity.isEmpty && reader.access.isUnclassified($0.data)
+                && $0.data.sensitivity.isEmpty
+                && (reader.access.isUnclassified($0.data)
+                    || ShareSender.isPrivateAffair($0.data, in: reader.records))
                 && reader.mayRead($0)
         }
         .sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }
@@ -49,12 +52,15 @@ package struct SharePreview: Sendable {
             let title =
                 ["code", "medicationCodeableConcept", "vaccineCode", "type"]
                 .compactMap { resource[$0]?.concept }.first ?? found.row.type
+            let isAffair = try ShareSender.isPrivateAffair(found.data, in: reader.records)
+            let isWhole = try isAffair || reader.access.isWithheld(found.data)
+            let words = Set(parts.map(Self.describe)).sorted().joined(separator: "; ")
             items.append(
                 Item(
                     row: found.row,
-                    summary: "\(title): "
-                        + Set(parts.map(Self.describe)).sorted().joined(separator: "; "),
-                    looksSensitive: parts.contains(where: looksSensitive)))
+                    summary: title + (isWhole ? " stays back whole" : " goes without")
+                        + (words.isEmpty ? "" : ": " + words),
+                    looksSensitive: isAffair || parts.contains(where: looksSensitive)))
         }
         return items
     }

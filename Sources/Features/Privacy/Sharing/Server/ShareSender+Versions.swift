@@ -249,12 +249,13 @@ extension ShareSender {
             && !isScreenedOut(data, by: given)
     }
 
-    /// Whether the share's rule and the objections let a record with this label through.
+    /// Whether the share's purpose, its rule and the objections let a record with this label through.
     ///
     /// - Parameter isDated: false for a deletion. A Patient has no clinical date either.
     func reaches(_ given: Given, _ data: AccessedData, as label: Choice<Sensitivity>, isDated: Bool)
         throws -> Bool
     {
+        guard try isNeeded(data, by: given) else { return false }
         let contexts = given.rule.namesContexts ? try records.contexts.ids(of: data) : []
         let hasTime = isDated && data.type != "Patient"
         return given.mayReach(data.record, in: contexts, label, dataMs: hasTime ? data.dataMs : nil)

@@ -132,7 +132,7 @@ struct MedicationPage: CareHandler {
                 ? "/prescriptions/\(entry.stored.row.fhirID)"
                 : "/patients/\(patient.id)#\(reference)",
             badge: entry.caveat.map(translated),
-            directions: DosageText.shown(entry.json),
+            directions: entry.directions,
             notes: [line(try source(entry), purpose, isUncoded ? localized("uncoded") : nil)])
         if let reason = (entry.reportedStop ?? entry.json)["statusReason"]?.concept {
             let why =

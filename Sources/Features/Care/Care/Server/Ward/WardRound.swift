@@ -67,7 +67,7 @@ struct WardRound: CareHandler {
             .content { html in
                 html.text(order.title + " ")
                 if dose.hasAlert { html.status(localized("Severe alert"), isUrgent: true) }
-                html.paragraph(DosageText.shown(order.json) ?? "", style: "source")
+                html.paragraph(order.directions ?? "", style: "source")
             },
             .content { html in
                 let isLate = order.caveat == nil && dose.line.standing.state == .late
