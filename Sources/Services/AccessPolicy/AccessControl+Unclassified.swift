@@ -24,6 +24,9 @@ package protocol DiagnosisNamer: Sendable {
     ///   - system: the system of the code beside the name; empty if there is none.
     ///   - code: that code, whose official names count too.
     func concept(named name: String, system: String, code: String) throws -> JSONObject?
+
+    /// A code's name in the imported terminology; `nil` if that lacks the code.
+    func name(ofCode code: String, system: String) throws -> String?
 }
 
 /// Decides what is known to be ordinary, for shares and for limited guardians alike.
@@ -83,21 +86,21 @@ extension AccessControl {
             let row = try records.index.current(type: type, fhirID: id)
         else { return false }
         let entries = try records.index.ask { try $0.entries(row.record) }
+        // A name's `text` may go on with a department, after a bracket, a comma or a dash.
+        let isPlain = !text.contains(where: "([,/:;|–".contains) && !text.contains(" - ")
+        let parameters = ["family", "given"] + (isPlain ? ["name"] : [])
         let names = entries.compactMap { entry -> String? in
-            guard ["family", "given", "name"].contains(entry.parameter),
-                case .string(let name) = entry.value
+            guard parameters.contains(entry.parameter), case .string(let name) = entry.value
             else { return nil }
             return name
         }
         return OrdinaryWords.make(text, with: names)
     }
 
-    /// Whether several patients' records have a text as the `display` of a standard code. It is
+    /// Whether several patients' records have a text as the `display` of an ordinary code. It is
     /// then that code's name in some language, and says nothing about one of them.
     private func isCommonName(_ text: String, system: String, code: String) throws -> Bool {
-        guard !text.isEmpty, Unclassified.isStandard(system),
-            records.sensitivity.classes(ofText: text).isEmpty
-        else { return false }
+        guard records.sensitivity.classes(ofText: text).isEmpty else { return false }
         let rows = try records.index.ask {
             try $0.rows(
                 withToken: UnclassifiedMark.token(text, system: system, code: code),
@@ -148,8 +151,19 @@ extension AccessControl {
             if rules.isOrdinary(text, system: system, code: code) || isNamedByLabel(text) {
                 return true
             }
-            if try isCommonName(text, system: system, code: code) { return true }
             let namer = services.all((any DiagnosisNamer).self).first
+            if Unclassified.isStandard(system) {
+                // No name goes for a code that is not known without it.
+                let classes = rules.classes(ofCode: code, system: system)
+                let isKnown =
+                    try classes.isEmpty
+                    ? OrdinaryCodes.has(code, of: system) {
+                        try namer?.name(ofCode: code, system: system) ?? text
+                    } : isLabelled(classes) && OrdinaryWords.isSerial(code)
+                guard isKnown else { return false }
+                if text.isEmpty || OrdinaryWords.vouches(text) { return true }
+                if try isCommonName(text, system: system, code: code) { return true }
+            }
             // A full name in SNOMED CT ends with its kind.
             let name = text.replacing(/\s\((disorder|finding|procedure)\)$/.ignoresCase(), with: "")
             guard let concept = try namer?.concept(named: name, system: system, code: code) else {

@@ -61,4 +61,89 @@ import Testing
         }
         #expect(count > 0)
     }
+
+    /// What goes of a resource if no member's rule or terminology vouches; `nil` if it stays back.
+    private func sent(_ type: String, _ members: String) throws -> String? {
+        let json = #"{"resourceType":"\#(type)",\#(members)}"#
+        let resource = try JSONDocument(parsing: json).root
+        let findings = Unclassified.findings(in: resource).filter { finding in
+            guard case .term(let text, let system, let code) = finding.part else { return true }
+            return !OrdinaryWords.vouches(text) || !OrdinaryCodes.has(code, of: system) { text }
+        }
+        guard !findings.contains(where: { $0.weight == .topic }) else { return nil }
+        guard let excerpt = Excerpt(without: findings) else { return json }
+        return String(decoding: try #require(excerpt.of(resource)), as: UTF8.self)
+    }
+
+    private static let snomed = "http://snomed.info/sct"
+    private static let icd = "http://hl7.org/fhir/sid/icd-10"
+
+    private func coding(_ system: String, _ code: String, _ display: String? = nil) -> String {
+        #"{"system":"\#(system)","code":"\#(code)""#
+            + (display.map { #","display":"\#($0)"}"# } ?? "}")
+    }
+
+    @Test func aStandardCodeThatNothingVouchesForNeverGoes() async throws {
+        let names: [String?] = [
+            nil, Self.marker, "Dependencia de heroína", "Other finding", "Urine test", "Normal",
+            "Asthma " + Self.marker,
+        ]
+        let known = coding(Self.icd, "I10", "Hypertension")
+        for await one in Soak.cases(usual: 300, long: 20_000) {
+            var random = one.random
+            let number = Int.random(in: 10_000...99_999, using: &random)
+            let (system, code) = [
+                (Self.snomed, "\(number)1007"), ("http://loinc.org", "\(number)-\(number % 10)"),
+                ("http://www.ama-assn.org/go/cpt", "\(number)"),
+            ][one.number % 3]
+            guard !OrdinaryCodes.knows(code, of: system) else { continue }
+            let name = names[Int.random(in: names.indices, using: &random)]
+            let unknown = coding(system, code, name)
+            #expect(try sent("Condition", #""code":{"coding":[\#(unknown)]}"#) == nil, "\(one)")
+            let beside = try #require(
+                try sent(
+                    "Procedure",
+                    #""code":{"text":"Hypertension","coding":[\#(known),\#(unknown)]},"#
+                        + #""reasonCode":[{"coding":[\#(unknown)]}],"#
+                        + #""bodySite":[{"coding":[\#(unknown)]}]"#), "\(one)")
+            #expect(beside.contains("I10") && !beside.contains(code), "\(one): \(beside)")
+            #expect(!Unclassified.keeps(code, of: system, isIdentifier: false), "\(one)")
+        }
+    }
+
+    @Test func aListItsBlockOrItsNameVouchesForACode() throws {
+        func goes(_ system: String, _ code: String, _ name: String? = nil) throws -> Bool {
+            try sent("Condition", #""code":{"coding":[\#(coding(system, code, name))]}"#)?
+                .contains(code) == true
+        }
+        #expect(try goes(Self.snomed, "44054006", "Zuckerkrankheit"))
+        #expect(try goes(Self.snomed, "31978002", "Fracture of tibia (disorder)"))
+        #expect(try !goes(Self.snomed, "31978002"))
+        for code in ["E11.9", "F03", "J45", "S52.5", "Z23"] { #expect(try goes(Self.icd, code)) }
+        for code in ["F70", "R45.4", "T42.4", "Y10", "Z59.0", "Z63.0", "Z65.1"] {
+            #expect(try !goes(Self.icd, code, "Asthma"), "\(code)")
+        }
+    }
+
+    @Test func wordsBesideAnAllergyOrAPatientStayAndDirectionsGo() throws {
+        let allergy = try #require(
+            try sent(
+                "AllergyIntolerance",
+                #""reaction":[{"manifestation":[{"text":"Quaddeln"},"#
+                    + #"{"text":"Hautausschlag unter HIV-Therapie"}]}]"#))
+        #expect(allergy.contains("Quaddeln") && !allergy.contains("HIV"))
+        let patient = try #require(
+            try sent(
+                "Patient",
+                #""telecom":[{"value":"+49 555 0100"},{"value":"ada@example.org"},"#
+                    + #"{"value":"555 0101 (Entzug)"}],"contact":[{"name":{"text":"Entzug"}}],"#
+                    + #""extension":[{"valueInteger":3,"#
+                    + #""url":"http://hl7.org/fhir/StructureDefinition/Entzug"}]"#))
+        #expect(patient.contains("555 0100") && patient.contains("ada@example.org"))
+        #expect(!patient.contains("Entzug"), "\(patient)")
+        for text in [
+            "4 tablets once a week on Mondays, never daily", "Taper slowly; do not stop abruptly",
+            "1-0-1 zu den Mahlzeiten", "1 comprimé après les repas", "Tomar 1 antes de la cena",
+        ] { #expect(OrdinaryWords.make(text), "\(text)") }
+    }
 }

@@ -18,6 +18,39 @@ package enum OrdinaryWords {
         wheeze abends cada comprimido comprimidos comprimé comprimés día fois horas jour mal matin \
         mittags morgens par soir tablette tabletten täglich veces vez zweimal
         """
+    /// More of them, in English, German, French and Spanish.
+    private static let advice = """
+        abruptly according additional affected afterwards all alternating always another any \
+        applied are area around avoid away be been being bedtimes but can chewed course crushed \
+        cut decrease discontinue divided doctor does dosage down driving drowsiness eat eating \
+        eleven evenings exactly extra fifth finish finished first fluid followed following \
+        fortnight fourteen fourth fridays further gently gradually grapefruit immediately \
+        instructed it keep last later layer least less light long may milk missed mondays mornings \
+        much must never next nights nine off only out plan prescribed quarter remove repeat review \
+        rinse saturdays schedule shake should sitting skip slowly snack soon sparingly spoon \
+        spoonful step suddenly sundays sunlight supper swallowed tablespoon taking taper tapering \
+        teaspoon thereafter thin third this through thursdays today together tomorrow tongue \
+        tuesdays under unless upright waking wednesdays weekdays weekend well while within you \
+        your ab abend absetzen abrupt alle als anwenden auf auftragen ausschleichen bedarf bei \
+        beim bis danach dann das dem den der dienstag dienstags donnerstag donnerstags dosis drei \
+        dreimal ein eine einer einmal einnahme einnehmen erhöhen essen fieber flüssigkeit freitag \
+        freitags früh frühstück für glas halbe hub hübe höchstens im je jede jeden jeweils kapsel \
+        kapseln lang mahlzeit mahlzeiten maximal mit mittag mittwoch mittwochs monat monate montag \
+        montags morgen nach nacht nachts nicht nie niemals nur nüchtern oder plötzlich pro \
+        reduzieren salbe samstag samstags schlafengehen schlucken schmerzen sonntag sonntags \
+        stunde stunden stück tag tage tagen tgl tropfen und unzerkaut vier viermal vom vor wasser \
+        woche wochen während wöchentlich zu zum zur zwei après arrêter au aux avant avec besoin \
+        bouffée bouffées brutalement chaque coucher cours cuillère de demi des deux dimanche \
+        diminuer douleur douleurs du déjeuner dépasser dîner eau en et fièvre gouttes gélule \
+        gélules heure heures jamais jeudi jeun jours jusqu la le les lundi mardi mercredi midi \
+        mois ne nuit ou pas pendant petit prendre prise progressivement puis quatre repas samedi \
+        sans semaine semaines si tous toutes trois un une vendredi verre à acostarse agua al \
+        almuerzo antes ayunas bruscamente cena comida comidas con cuatro cucharada cápsula \
+        cápsulas del desayuno después diario diaria dolor domingo dos durante días el fiebre gotas \
+        hasta hora jueves las los luego lunes martes mañana media medio mes meses miércoles máximo \
+        necesario noche nunca por reducir semana semanal semanas sin sobre suspender sábado \
+        tableta tabletas tarde tomar tres una uno vaso viernes y
+        """
     private static let forms = """
         ampoule application cap caps capsule capsules cream drop drops gel infusion inhalation \
         inhaled inhaler injection intramuscular intravenous iv mouth nasal ointment oral orally \
@@ -138,7 +171,32 @@ package enum OrdinaryWords {
             quadrivalent rotavirus td tdap toxoid valent varicella virus zoster
             """))
     private static let all = Set(
-        [directions, forms, units, tests, qualifiers].flatMap { $0.split(separator: " ") })
+        [directions, advice, forms, units, tests, qualifiers].flatMap { $0.split(separator: " ") })
+    /// Words that could stand in the name of anything.
+    private static let vague = """
+        ab abnormal absolute acid acute adult ag age all anterior antibody antigen area arterial \
+        assay assessment attack auto automated b bacteria bacterial based basic bed benign bld \
+        block blood body booster calculated calculation capillary care cell cells child children \
+        chronic closed common complete complication comprehensive computed concentration \
+        congenital corrected count culture deep deficiency degree density detection direct disease \
+        disorder distal distribution dna dual due duration essential estimated evaluation ex \
+        examination failure fall fasting finding first fluid following formula fraction free \
+        function gas generalized grass group history idiopathic imaging immunoassay impaired \
+        implantable index infection infectious injury insertion intensity internal interval large \
+        lateral length lesion level loss mass mean measurement medial medication medicine method \
+        microscopy middle minor moles monitoring multiple n naa never note nt numeric o open \
+        optional p panel partial performance peripheral permanent persistent physical plain plasma \
+        pnl posterior predicted presence probe proximal q r rapid rate rating ratio reconciliation \
+        recurrent refill regime rehabilitation removal repair replacement report reported response \
+        review revision rna scale scan screening secondary serum severity situation small smoked \
+        smokes smoking some specific specimen sq stage standard status strip study superficial \
+        surface surgery surgical suspected swab symptom syndrome system t terminal test tests \
+        therapy tissue total tract transient type typing uncomplicated unspecified urinary urine \
+        using vaccination vaccine venous verbal view views vol volume
+        """
+    /// Words that say what a code is about.
+    private static let telling = medical.union(words(tests))
+        .union(words("cough fever headache itching nausea pain wheeze")).subtracting(words(vague))
 
     /// Signs beyond ASCII that directions and units have.
     private static let signs: Set<Character> = ["°", "×", "–", "—", "·", "≤", "≥", "’"]
@@ -155,6 +213,12 @@ package enum OrdinaryWords {
         return make(plain) { medical.contains($0) || isVaccine && vaccines.contains($0) }
     }
 
+    /// Whether a name shows its code to be ordinary. "Urine test" says too little.
+    package static func vouches(_ text: String) -> Bool {
+        name(text, isVaccine: false) && words(text).contains(where: telling.contains)
+            && SensitivityTable.shared.classes(ofText: text).isEmpty
+    }
+
     private static func make(_ text: String, or isKnown: (Substring) -> Bool) -> Bool {
         words(text).allSatisfy { word in
             // A number may run into its unit, as in "500mg".
@@ -164,7 +228,7 @@ package enum OrdinaryWords {
     }
 
     /// Whether a text is a number or a code, with no word in it but these.
-    static func isSerial(_ text: String) -> Bool {
+    package static func isSerial(_ text: String) -> Bool {
         words(text).allSatisfy { word in
             word.allSatisfy(\.isHexDigit)
                 || word.split(whereSeparator: \.isNumber).allSatisfy {

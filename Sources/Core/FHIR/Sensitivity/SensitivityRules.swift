@@ -153,6 +153,11 @@ package struct SensitivityTable: Sendable {
     /// The classes of the keywords in a text.
     package func classes(ofText text: String) -> Set<String> { Set(words.classes(of: text)) }
 
+    /// The classes of a code.
+    package func classes(ofCode code: String, system: String) -> Set<String> {
+        Set(self[system]?.classes(of: code) ?? [])
+    }
+
     /// The `system` values that a rule's code system stands for.
     private static func urls(_ name: String) -> [String] {
         let isPlace = [SensitivityRules.type, SensitivityRules.reference, SensitivityRules.word]
@@ -183,7 +188,7 @@ package struct SensitivityTable: Sendable {
 
     /// Normalises a system URL: `https` becomes `http`, and trailing slashes and SNOMED CT editions
     /// are dropped.
-    private static func plain(_ url: String) -> String {
+    static func plain(_ url: String) -> String {
         var url = url.hasPrefix("https:") ? "http:" + url.dropFirst("https:".count) : url
         while url.hasSuffix("/") { url.removeLast() }
         return url.hasPrefix(editions) ? snomed : url

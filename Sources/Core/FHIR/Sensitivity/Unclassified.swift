@@ -9,7 +9,7 @@ package enum Unclassified: Hashable, Sendable {
     case text(String)
     /// An attachment, with its title.
     case file(String)
-    /// A short text, such as a result or the name beside a code, or a code from an unknown system.
+    /// A short text, such as a result or the name beside a code, or a code that is not known.
     /// Each of the three may be empty.
     case term(String, system: String, code: String)
     /// A medicine's name. Beside the ATC code of a substance, it only must not be a sensitive one.
@@ -63,6 +63,7 @@ package enum Unclassified: Hashable, Sendable {
     package static func keeps(_ code: String, of system: String?, isIdentifier: Bool) -> Bool {
         guard let system else {
             let categories = "activity concern false health history social survey therapy true"
+            if !isIdentifier, code.contains(where: \.isNumber) { return OrdinaryCodes.knows(code) }
             return OrdinaryWords.isSerial(code) || OrdinaryWords.make(code, with: [categories])
                 || UnclassifiedWalk.isAdministrative(code)
         }
@@ -70,10 +71,11 @@ package enum Unclassified: Hashable, Sendable {
             return true
         }
         return OrdinaryWords.isSerial(code)
-            && (isIdentifier || isStandard(system) || system == UnclassifiedWalk.cvx)
+            && (isIdentifier || system == UnclassifiedWalk.cvx || code.isEmpty && isStandard(system)
+                || OrdinaryCodes.knows(code, of: system))
     }
 
-    /// Whether the built-in rules classify the clinical codes of a system.
+    /// Whether the built-in rules know clinical codes of a system.
     package static func isStandard(_ system: String) -> Bool {
         SensitivityTable.shared[system] != nil && !UnclassifiedWalk.isAdministrative(system)
     }

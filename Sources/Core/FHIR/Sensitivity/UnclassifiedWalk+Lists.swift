@@ -16,7 +16,7 @@ extension UnclassifiedWalk {
     /// Nobody can treat a patient safely without these, whatever they say.
     static let essential: [String: Set<String>] = [
         "AllergyIntolerance": ["code"],
-        "AllergyIntolerance.reaction": ["manifestation", "substance"],
+        "AllergyIntolerance.reaction": ["substance"],
         "Patient": ["identifier", "photo"],
     ]
     /// Resources that describe who and where, not what.
@@ -52,7 +52,27 @@ extension UnclassifiedWalk {
         "time", "unsignedInt", "uuid",
     ]
 
-    /// Whether a code system or an extension is one of the standards' own, or Cairn's.
+    /// R4's extensions whose presence says nothing sensitive.
+    static let extensions = Set(
+        """
+        bodySite condition-assertedDate condition-dueTo condition-related data-absent-reason \
+        display event-basedOn event-location event-partOf geolocation humanname-fathers-family \
+        humanname-mothers-family humanname-own-name humanname-own-prefix iso21090-ADXP-houseNumber \
+        iso21090-ADXP-postBox iso21090-ADXP-streetName iso21090-EN-qualifier \
+        iso21090-EN-representation iso21090-nullFlavor iso21090-preferred language \
+        observation-bodyPosition observation-gatewayDevice ordinalValue originalText \
+        patient-birthPlace patient-birthTime patient-interpreterRequired patient-mothersMaidenName \
+        procedure-method procedure-targetBodyStructure quantity-precision timing-dayOfMonth \
+        timing-daysOfCycle timing-exact tz-code tz-offset workflow-episodeOfCare \
+        workflow-supportingInfo
+        """.split(separator: " ").map { "http://hl7.org/fhir/StructureDefinition/\($0)" })
+
+    /// Whether a telecom's value is a number or a mail address, and no more.
+    static func isAddress(_ text: String) -> Bool {
+        OrdinaryWords.isSerial(text) || text.wholeMatch(of: /[\w.+:-]+@[\w.-]+/) != nil
+    }
+
+    /// Whether a code system is one of the standards' own, or Cairn's.
     static func isAdministrative(_ system: String) -> Bool {
         let clinical = ["/sid/", "icd", "urn:cairn:codes:", "urn:cairn:question"]
         guard !clinical.contains(where: { system.contains($0) }) else { return false }

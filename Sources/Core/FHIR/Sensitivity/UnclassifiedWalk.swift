@@ -1,10 +1,10 @@
 /// Visits every value of a resource along with its datatype, and notes the `Unclassified` ones.
 struct UnclassifiedWalk {
     private(set) var findings: [Unclassified.Finding] = []
-    private let rules = SensitivityTable.shared
+    let rules = SensitivityTable.shared
 
     /// Where the walk is, and what a part weighs there.
-    private struct Place {
+    struct Place {
         var path: [ElementPath.Step] = []
         var weight = Unclassified.Weight.topic
         /// The most that anything below may weigh.
@@ -59,6 +59,8 @@ struct UnclassifiedWalk {
             {
                 place.isExempt = true
             }
+            // Whom a patient names, such as a probation officer, can tell as much as a diagnosis.
+            if owner == "Patient", name == "contact" { add(.text(""), place) }
             let type = name.hasPrefix("_") ? TypeLayout.element : parent.element(named: name)?.type
             guard let type else {
                 add(.text(""), place)
@@ -141,6 +143,9 @@ struct UnclassifiedWalk {
                 && (["display", "reference"].contains(name)
                     || FHIRDefinitions.shared.isResourceType(text))
         let isInert = Self.inertTypes.contains(parent.name) && name != "id" && !place.isIndivisible
+        if isInert, parent.name == "ContactPoint", !Self.isAddress(text) {
+            add(wording: text, incidental)
+        }
         guard !isStructural, !isInert else { return }
         if text.contains("Binary/"), type != "string" {
             add(file: "", place)
@@ -163,7 +168,10 @@ struct UnclassifiedWalk {
         place.isIndivisible = true
         if url.hasPrefix("urn:cairn:") { place.isCairns = true }
         // Its URL alone can state a finding. A part of an extension has a plain name.
-        if url.contains(":") || !outer.isIndivisible, !Self.isAdministrative(url) {
+        let isKnown =
+            Self.extensions.contains(url)
+            || url.hasPrefix("urn:cairn:") && Self.isAdministrative(url)
+        if url.contains(":") || !outer.isIndivisible, !isKnown {
             add(.term("", system: url, code: url), place)
         }
         visit(members: value, of: type, place)
@@ -208,116 +216,9 @@ struct UnclassifiedWalk {
         }
     }
 
-    // MARK: Concepts
-
-    private mutating func visit(
-        concept value: JSONView, named name: String, in parent: TypeLayout, _ place: Place
-    ) {
-        let concept = CodeableConceptView(json: value)
-        let isMedicine =
-            ["medicationCodeableConcept", "vaccineCode"].contains(name)
-            || parent.name.hasPrefix("Medication")
-                && ["code", "itemCodeableConcept"].contains(name)
-        if isMedicine {
-            visit(medicine: concept, place)
-        } else {
-            visit(codings: concept.codings, text: concept.text, place)
-        }
-        let isNamed = concept.codings.contains {
-            rules.judges($0.json) && ($0.display ?? concept.text) != nil
-        }
-        for (index, coding) in value.items("coding").enumerated() {
-            let name = coding["display"]?.string ?? concept.text
-            // Beside a standard code with its name, another code only repeats it.
-            let most: Unclassified.Weight = isNamed && !rules.judges(coding) ? .incidental : .topic
-            visit(
-                coding: coding, isMedicine: isMedicine, name: name,
-                place.at(.name("coding")).at(.index(index)).weighing(atMost: most))
-        }
-        omit(membersOf: value, besides: ["coding", "text"], place)
-        guard let text = concept.text else { return }
-        // People type what they like beside a code.
-        let isRepeated = concept.codings.contains { $0.display == text }
-        guard isRepeated || text.utf8.count <= Self.termBytesMax else {
-            return add(.text(text), place.at(.name("text")).weighing(atMost: .statement))
-        }
-        add(
-            caption: text, of: concept.codings.first(where: isStandard), isMedicine,
-            place.at(.name("text")).weighing(atMost: isRepeated ? .caption : .statement))
-    }
-
-    /// Notes a concept that has no known code.
-    private mutating func visit(codings: [CodingView], text: String?, _ place: Place) {
-        let name = text ?? codings.lazy.compactMap(\.display).first ?? ""
-        // An administrative code, such as "other", says nothing about the text beside it.
-        let isKnown = codings.contains {
-            rules.judges($0.json)
-                || $0.system.map(Self.isAdministrative) == true
-                    && (text == nil || text == $0.display)
-        }
-        // Where the record can go without the concept, its texts and codes are judged one by one.
-        guard !isKnown, min(place.weight, place.limit) == .topic,
-            name.isEmpty || !OrdinaryWords.make(name)
-        else { return }
-        guard name.utf8.count <= Self.termBytesMax else { return add(.text(name), place) }
-        let coding = codings.first
-        add(.term(name, system: coding?.system ?? "", code: coding?.code ?? ""), place)
-    }
-
-    /// - Parameter name: what a medicine with this code is called.
-    private mutating func visit(
-        coding value: JSONView, isMedicine: Bool, name: String? = nil, keepsCode: Bool = false,
-        _ outer: Place
-    ) {
-        let coding = CodingView(json: value)
-        let place = outer.weighing(atMost: .caption)
-        let system = coding.system ?? ""
-        let code = coding.code ?? ""
-        let isNumbered = OrdinaryWords.isSerial(code)
-        let isKnown =
-            Self.isAdministrative(system)
-            || isNumbered && (rules.judges(value) || system == Self.cvx)
-            || system.isEmpty && code.first?.isNumber != true && OrdinaryWords.make(code)
-        if !isKnown, !keepsCode {
-            let part: Unclassified =
-                isMedicine && isNumbered
-                ? .medicine(name ?? "") : .term("", system: system, code: code)
-            for element in ["system", "code", "version"] { add(part, place.at(.name(element))) }
-        }
-        if let version = coding.json["version"]?.string, !version.hasPrefix(system + "/") {
-            add(serial: version, place.at(.name("version")).weighing(atMost: .incidental))
-        }
-        omit(
-            membersOf: value, besides: ["system", "code", "version", "display", "userSelected"],
-            place)
-        guard let display = coding.display, !isKnown || display.lowercased() != code.lowercased()
-        else { return }
-        add(caption: display, of: coding, isMedicine, place.at(.name("display")))
-    }
-
-    /// The rules classify the substances of ATC and all vaccines. The formulary judges by names.
-    private mutating func visit(medicine concept: CodeableConceptView, _ place: Place) {
-        let name = concept.displayText ?? ""
-        guard name.utf8.count <= Self.termBytesMax || concept.text == nil else {
-            return add(.text(name), place)
-        }
-        let isCoded = concept.codings.contains {
-            $0.system == Self.cvx
-                || Self.atc.contains($0.system ?? "") && $0.code?.count == "N02BE01".count
-        }
-        add(.medicine(name, isCoded: isCoded), place)
-    }
-
-    private func isStandard(_ coding: CodingView) -> Bool {
-        rules.judges(coding.json) || coding.system == Self.cvx
-    }
-
-    static let cvx = "http://hl7.org/fhir/sid/cvx"
-    private static let atc = Set(SensitivityRules.systems.filter { $0.0 == "atc" }.map(\.1))
-
     // MARK: Findings
 
-    private mutating func add(_ part: Unclassified, _ place: Place) {
+    mutating func add(_ part: Unclassified, _ place: Place) {
         if case .person = part {} else if place.isExempt { return }
         findings.append(
             Unclassified.Finding(
@@ -332,7 +233,7 @@ struct UnclassifiedWalk {
     }
 
     /// Notes the ids and extensions of a concept or a coding.
-    private mutating func omit(
+    mutating func omit(
         membersOf value: JSONView, besides known: Set<String>, _ place: Place
     ) {
         for (key, member) in value.members where !known.contains(key.string ?? "") {
@@ -341,7 +242,7 @@ struct UnclassifiedWalk {
         }
     }
 
-    private mutating func add(
+    mutating func add(
         caption text: String, of coding: CodingView?, _ isMedicine: Bool, _ place: Place
     ) {
         let isVaccine = coding?.system == Self.cvx
@@ -366,7 +267,7 @@ struct UnclassifiedWalk {
         add(isTelling ? .text(text) : .term(text, system: "", code: ""), place)
     }
 
-    private mutating func add(serial text: String, _ place: Place) {
+    mutating func add(serial text: String, _ place: Place) {
         if !OrdinaryWords.isSerial(text) { add(wording: text, place) }
     }
 }

@@ -6,6 +6,11 @@ extension TermStore: DiagnosisNamer {
             starter.names.map { ($0.lowercased(), starter.term) }
         }, uniquingKeysWith: { first, _ in first })
 
+    package func name(ofCode code: String, system: String) throws -> String? {
+        guard let system = TermSystem(rawValue: system) else { return nil }
+        return try index(system)?.entry(code)?.display
+    }
+
     package func concept(named name: String, system: String, code: String) throws -> JSONObject? {
         let wanted = name.lowercased()
         if let term = Self.starterDiagnoses[wanted] { return term.concept }
