@@ -43,7 +43,8 @@ import Testing
             #expect(listed.contains("  \(name)  nurse  opening  \(basis)\n"), "\(listed)")
         }
         let report = try await run("access-log", "report")
-        #expect(report.contains("\(name)  Patient/41  no-relationship  events: "), "\(report)")
+        let finding = "\(name)  Patient/41 (Patient 41)  no-relationship  events: "
+        #expect(report.contains(finding), "\(report)")
         for command in ["41", "report"] {
             let json = try await run("access-log", command, "--json")
             #expect(json.contains(nurse) && json.contains(#"Ada\u009b2J\u202eB"#), "\(json)")

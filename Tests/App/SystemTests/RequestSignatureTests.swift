@@ -46,7 +46,7 @@ struct RequestSignatureTests {
     @Test func replayedWriteStoresNothing() async throws {
         let bench = try await Bench.start("replay")
         let file = try bench.file("patient.json", Sample.patient(family: "Okafor", id: "once"))
-        let write = try await RequestRecorder.record(["load", file], bench)
+        let write = try await RequestRecorder.record(["load", "--overwrite", file], bench)
         #expect(try await send(write, bench).start.hasPrefix("HTTP/1.1 201"))
         try await bench.unchanged { expect401(try await send(write, bench)) }
         #expect(try await bench.client.count("Patient") == 1)
@@ -64,7 +64,7 @@ struct RequestSignatureTests {
             // A POST alone carries an idempotency key.
             let id = what == "idempotency-key" ? nil : "one\(number)"
             let file = try bench.file("patient.json", Sample.patient(family: "Okafor", id: id))
-            let original = try await RequestRecorder.record(["load", file], bench)
+            let original = try await RequestRecorder.record(["load", "--overwrite", file], bench)
             let altered = RequestSignatureTests.alter(original, what)
             let isAltered = altered.bytes != original.bytes
             #expect(isAltered, "\(what)")

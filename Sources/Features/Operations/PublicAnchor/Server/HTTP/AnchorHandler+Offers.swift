@@ -46,7 +46,8 @@ extension AnchorHandler {
             try await service.requireLocked(payment.invoice)
             return InvoiceReport(invoice: "\(payment.invoice)")
         }
-        guard let intent = try node.reader.transaction(id)?.transaction.intent,
+        let written = try node.reader.transaction(id)?.transaction
+        guard let intent = written.map(node.engine.state.signed)?.intent,
             intent.contract == Contracts.Name.studies.rawValue, intent.command == consent,
             Payment.hash(salt, nonce: intent.nonce) == hash
         else {
