@@ -35,7 +35,9 @@ struct BackupOptions: ParsableArguments {
 
     /// - Throws: `CommandFailure` with status 2.
     func plan(for directory: DataDirectory) async throws -> BackupPlan? {
-        let last = try backupTo == nil ? BackupChoice.last(of: directory) : nil
+        // The path may not be a folder at all, which a later check explains.
+        let usesLast = backupTo == nil && FileSystem.exists(directory.keys)
+        let last = try usesLast ? BackupChoice.last(of: directory) : nil
         guard let target = backupTo ?? last?.target, target != "off" else {
             if backupKey == nil, backupKeep == nil, !backupWait, !takeOver { return nil }
             throw CommandFailure.usage(

@@ -26,4 +26,24 @@ struct CopyOptions: ParsableArguments {
             return finding
         }
     }
+
+    /// Tells the operator what follows from a copy.
+    func explain(_ finding: FolderPlace.Finding, at node: CairnNode, _ logger: Logger) {
+        let review = "an administrator ends the review at /lost-records in the console"
+        if finding == .copy {
+            logger.warning(
+                """
+                this data directory is a copy or an older state, so the node starts as after a \
+                restore: charts may warn of missing records until \(review)
+                """,
+                metadata: [
+                    "hint": "a copy that lacks nothing avoids this with --moved at its first start"
+                ])
+        } else if moved, node.services[LostRecords.self].hasUnreviewedLoss {
+            logger.warning("--moved counts only at a copy's first start; \(review)")
+        }
+        if moved || finding == .copy && !rolledBack {
+            logger.warning("the original must stay stopped: two running copies fork the ledger")
+        }
+    }
 }

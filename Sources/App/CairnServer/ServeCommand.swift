@@ -169,7 +169,8 @@ package struct ServeCommand: AsyncParsableCommand {
             directory, reach: .init(plan, others: [peers.listen] + files.addresses))
         base.directory = protection.directory
         let hasJoined = try await join(link, following: leader, peers, protection.directory)
-        base.mayBeOlder = try copy.examine(protection.directory) == .mayBeOlder
+        let place = try copy.examine(protection.directory)
+        base.mayBeOlder = place == .mayBeOlder
         let keepers = FragmentClients(hosts: peers.hosts)
         let node = try await openNode(settings, base) {
             $0.fragmentPeers = keepers.peers
@@ -179,6 +180,7 @@ package struct ServeCommand: AsyncParsableCommand {
         }
         node.consortium.peers.isLinkSlow = machine.slowLink
         let logger = ServeCommand.logger(node, settings.logLevel)
+        copy.explain(place, at: node, logger)
         try protection.protectKeys(logger)
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
         try await node.protect(with: backup, logger)
