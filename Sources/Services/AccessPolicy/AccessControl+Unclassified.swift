@@ -197,19 +197,6 @@ extension AccessRule {
     }
 }
 
-extension Unclassified {
-    /// The plain text in a document's own attachments, where the console keeps a note.
-    package static func bodies(of resource: JSONView) -> [Unclassified] {
-        resource.items("content").compactMap { content in
-            guard let attachment = content["attachment"],
-                attachment["contentType"]?.string?.hasPrefix("text/") == true,
-                let bytes = attachment["data"]?.string.flatMap({ Base64.decode($0) })
-            else { return nil }
-            return .text(String(decoding: bytes, as: UTF8.self))
-        }
-    }
-}
-
 extension RecordReader {
     /// A record as it counts for the caller. For a guardian from whom classes are hidden, what
     /// somebody else wrote and nothing has classified may be of those classes.

@@ -39,6 +39,8 @@ struct Relabelling {
         var isSaid = false
         /// Whether it has a class by itself, and not only from a visit or another record.
         var isSensitiveItself = false
+        /// Those of its stored classes that its notes name.
+        var noted: UInt32 = 0
 
         var isChanged: Bool { isSaid || classes != found.data.sensitivity }
     }
@@ -153,9 +155,14 @@ struct Relabelling {
             if !label.isFixed {
                 next.sources += try extracts(from: one.row)
                 try addVisits(of: resource, to: &next)
+                next.noted =
+                    records.sensitivity.classes(notedIn: resource).bits & one.data.sensitivity.bits
             }
             judged.append(next)
         }
+        // A note keeps a class that it names for as long as another record has it.
+        let present = judged.reduce(UInt32(0)) { $0 | $1.classes.bits }
+        for index in judged.indices { judged[index].classes.bits |= judged[index].noted & present }
         inherit(&judged)
         try await inheritByQuotation(&judged)
         return judged
@@ -192,22 +199,23 @@ struct Relabelling {
         return try height != .max && firstHeight(of: found) < height
     }
 
-    /// The block in which an ordinary record got a label: `.max` if it has none yet, and `nil` if
-    /// it had one from the start.
+    /// The block in which an ordinary record last got a label: `.max` if it has none yet, and `nil`
+    /// if it had one from the start.
     private func labelledHeight(of found: FoundRecord) async throws -> UInt64? {
         guard !found.data.sensitivity.isEmpty else { return .max }
         guard found.row.version > 1 else { return nil }
         var wasOrdinary = false
+        var height: UInt64?
         for (row, place) in try records.index.places(of: found.row.record).reversed() {
             // An earlier version that does not open must not block the patient's labels.
             let stored = await FailureLog.attempt("reading an earlier label") {
                 try await records.open(row, for: .rule, isDecided: true)
             }
             guard let label = stored?.sidecar.sensitivity else { continue }
-            if !label.isEmpty { return wasOrdinary ? place.height : nil }
-            wasOrdinary = true
+            if wasOrdinary, !label.isEmpty { height = place.height }
+            wasOrdinary = label.isEmpty
         }
-        return nil
+        return height
     }
 
     private func firstHeight(of found: FoundRecord) throws -> UInt64 {

@@ -44,6 +44,9 @@ extension Planner {
                 try visits.contains { $0 == source } || request.reader?.knows(found) ?? true
             classes.bits |= found.data.sensitivity.bits & (isKnown ? UInt32.max : former)
         }
+        if let patient, !label.isFixed {
+            classes.bits |= try noted(in: resource, of: patient, besides: classes).bits
+        }
         // Any record that this one references may later determine its patient.
         if patient == nil {
             write.sidecar.awaited = Set(write.sidecar.awaited + write.related).sorted()
@@ -51,6 +54,21 @@ extension Planner {
         write.sidecar.sensitivity = classes
         write.sources = sources.map { "\($0.type)/\($0.id)" }
         if label.isFixed { write.judged = Choice(names: label.judged) }
+    }
+
+    /// The classes that a note names and that the patient's records have. One that is hidden from
+    /// the author adds none, or a guess would show what it is about.
+    private func noted(
+        in resource: JSONView, of patient: Identifier, besides known: Choice<Sensitivity>
+    ) throws -> Choice<Sensitivity> {
+        let named = sensitivity.classes(notedIn: resource).bits & ~known.bits
+        guard named != 0 else { return .none }
+        var bits: UInt32 = 0
+        for found in try index.found(ofSubject: patient) where !found.row.deleted {
+            let more = found.data.sensitivity.bits & named & ~bits
+            if more != 0, try request.reader?.knows(found) ?? true { bits |= more }
+        }
+        return Choice(bits: bits)
     }
 }
 
