@@ -5,12 +5,21 @@ package import FHIR
 package import LedgerCore
 import NodeSupport
 package import RecordStore
+import SearchIndex
 import Synchronization
 
 /// The planned writes of one request that may put their author on a patient's team.
 final class PlannedJoinings: Sendable {
-    /// By record. `namesAuthor` holds also for a visit or a booking that has yet to begin.
-    let writes = Mutex<[Identifier: (subject: Identifier, namesAuthor: Bool)]>([:])
+    struct Write {
+        let subject: Identifier
+        /// It holds also for a visit or a booking that has yet to begin.
+        let namesAuthor: Bool
+        /// Whether the author was on the team without being named, and so joins only by name.
+        let wasOnDuty: Bool
+    }
+
+    /// By record.
+    let writes = Mutex<[Identifier: Write]>([:])
 }
 
 /// Openings for which nobody is asked a reason. The patient and the officer see them like the rest.
@@ -20,7 +29,7 @@ extension RecordReader {
         guard type == "Patient" || CareParticipant.places[type] != nil,
             environment.needsRelationship, caller.isClinical, let subject = write.sidecar.patient,
             try !records.index.records(ofSubject: subject, type: "Patient").isEmpty,
-            try reason(for: subject) != nil || !treats(subject)
+            try reason(for: subject) != nil || !treats(subject, isNamed: environment.needsNaming)
         else { return }
         let nowMs = Int64(clamping: access.clock())
         let namesAuthor = try TreatmentMark.treating(
@@ -30,14 +39,17 @@ extension RecordReader {
                 && records.index.isMeant(
                     caller.person, holding: caller.roleNames, by: $0, atMs: nowMs)
         }
-        joinings.writes.withLock { $0[write.record] = (subject, namesAuthor) }
+        let planned = PlannedJoinings.Write(
+            subject: subject, namesAuthor: namesAuthor, wasOnDuty: try treats(subject))
+        joinings.writes.withLock { $0[write.record] = planned }
     }
 
     package func didStore(_ rows: [VersionRow]) {
         for row in rows {
             guard let write = joinings.writes.withLock({ $0.removeValue(forKey: row.record) }),
                 write.namesAuthor
-                    || FailureLog.attempt("finding the team", { try treats(write.subject) })
+                    || FailureLog.attempt(
+                        "finding the team", { try treats(write.subject, isNamed: write.wasOnDuty) })
                         != false
             else { continue }
             access.openings.noteJoining(write.subject, by: caller.person, nowMs: access.clock())
@@ -60,8 +72,8 @@ extension RecordReader {
         access.openings.reason(for: subject, by: caller.person, nowMs: access.clock())
     }
 
-    private func treats(_ subject: Identifier) throws -> Bool {
-        try access.treatment(of: subject, by: caller) != nil
+    private func treats(_ subject: Identifier, isNamed: Bool = false) throws -> Bool {
+        try access.treatment(of: subject, by: caller, isNamed: isNamed) != nil
     }
 
     private func note(_ reason: OpeningReason, of subject: Identifier, record: Identifier) {
@@ -73,17 +85,29 @@ extension RecordReader {
 }
 
 extension AccessControl {
-    /// Whether a person joined a patient's team by their own entry in the last day, and nothing
-    /// shows care since. After a real visit, somebody records a finding, a note or a medicine.
+    /// Whether a person joined a patient's team by their own entry in the last day, and has
+    /// recorded no care since.
     package func hasOnlyJoined(_ person: Identifier, teamOf subject: Identifier) throws -> Bool {
         guard let sinceMs = openings.joinedMs(subject, by: person, nowMs: clock()) else {
             return false
         }
+        return try !hasRecordedCare(person, of: subject, sinceMs: sinceMs)
+    }
+
+    /// Whether a person has recorded a finding, a note or a medicine, as after a real visit. What
+    /// colleagues record says nothing about why this person read.
+    package func hasRecordedCare(_ person: Identifier, of subject: Identifier, sinceMs: UInt64)
+        throws -> Bool
+    {
         // What was saved with the entry is a little older than the note of it.
         let fromMs = Int64(clamping: sinceMs) - Duration.seconds(60).signedMs
-        return try !records.index.found(ofSubject: subject).contains {
-            $0.row.lastUpdatedMs >= fromMs && $0.data.share == nil && !$0.row.deleted
-                && SensitivityLabel.isClinical($0.row.type) && $0.row.type != "ServiceRequest"
+        return try records.index.found(ofSubject: subject).contains { found in
+            let row = found.row
+            guard row.lastUpdatedMs >= fromMs, found.data.share == nil, !row.deleted,
+                SensitivityLabel.isClinical(row.type), row.type != "ServiceRequest"
+            else { return false }
+            let entries = try records.index.ask { try $0.entries(row.record) }
+            return RoleMark.isWritten(by: person, entries)
         }
     }
 }

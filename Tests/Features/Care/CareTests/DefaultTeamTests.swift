@@ -129,7 +129,7 @@ import Testing
         }
     }
 
-    /// Each patient is taken on in a random way. Only the entries after which nobody records any
+    /// Each patient is taken on in a random way. Only the entries after which the author records no
     /// care count towards the officer's notice, which three sensitive charts raise.
     @Test func joiningATeamByOnesOwnEntryIsAnOpening() async throws {
         var random = SeededGenerator(announcing: #function)
@@ -138,7 +138,6 @@ import Testing
             let doctor = try await site.enrol(.practitioner)
             let patients = ["a", "b", "c", "d", "e"].shuffled(using: &random)
             for id in patients { try await register(id, at: site) }
-            try await net.pass(days: 2)
             let visit =
                 #","status":"in-progress","class":{"code":"AMB"},"#
                 + #""participant":[{"individual":\#(named(doctor))}]"#
@@ -165,12 +164,41 @@ import Testing
                 let inbox = try await site.administrator.get("/inbox")
                 #expect(inbox.shows("whom they do not treat") == (step == 4), "step \(step)")
             }
-            #expect(try await site.administrator.get("/access-report").shows("by their own entry"))
+            let report = try await site.administrator.get("/access-report")
+            for (step, id) in patients.enumerated() {
+                #expect(report.shows("/patients/\(id)/access") == (step > 1), "step \(step)")
+            }
             let claimed = try await doctor.post(
                 "/api/v1/chart-openings", json: #"{"patient":"a","reason":"recall"}"#)
             #expect(claimed.status == 400)
             try await joinAWard(at: site)
+            try await becomeNamed(at: site)
         }
+    }
+
+    /// A nurse who is on duty for three visits names herself, while a clerk does her desk work.
+    private func becomeNamed(at site: TestMember) async throws {
+        let nurse = try await site.enrol(.nurse)
+        let clerk = try await site.enrol(.registrationClerk)
+        let visit = #","status":"in-progress","class":{"code":"AMB"}"#
+        let own = #","participant":[{"individual":\#(named(nurse))}]"#
+        func notices() async throws -> Int {
+            try await site.administrator.get("/inbox").text
+                .split(separator: "whom they do not treat").count
+        }
+        let before = try await notices()
+        for id in ["x", "y", "z"] {
+            try await register(id, at: site)
+            for _ in 0..<3 { #expect(try await clerk.get("/fhir/Patient/\(id)").status == 200) }
+            try await site.put("Encounter", "visit-\(id)", subject(id) + visit)
+            #expect(try await nurse.get("/fhir/Condition/plain-\(id)").status == 200)
+            try await create("Encounter", subject(id) + visit + own, as: nurse)
+            #expect(try await nurse.get("/fhir/Condition/secret-\(id)").status == 200)
+            let log = try await site.administrator.get("/patients/\(id)/access")
+            #expect(log.shows("by their own entry"))
+            #expect(try await (notices() > before) == (id == "z"))
+        }
+        #expect(try await !site.administrator.get("/access-report").shows("No visit, order"))
     }
 
     /// Two nurses are assigned to a ward, one of them by herself, before the patient comes.

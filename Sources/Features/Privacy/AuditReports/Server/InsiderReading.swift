@@ -46,6 +46,9 @@ extension CairnNode {
 extension AccessControl {
     /// Receipts that are in memory at once.
     private static let receiptsAtOnce = 4_096
+    private static let deskTypes: Set = [
+        "Account", "Appointment", "ChargeItem", "Coverage", "Encounter", "Invoice", "Patient",
+    ]
 
     /// Goes through all receipts since a time, however many somebody made.
     fileprivate func insiderReport(sinceMs: UInt64) async throws -> AuditFindings {
@@ -89,11 +92,15 @@ extension AccessControl {
                 }
                 // The access decision knew who was on duty at the time; today's records may not.
                 let isOnTeam =
-                    receipt.rule == AccessStep.relationship.rawValue
-                    && OpeningReason(receipt) == nil
+                    try receipt.rule == AccessStep.relationship.rawValue
+                    && OpeningReason(receipt) == nil || isDeskWork(receipt)
                 try report.add(receipt, isOnTeam: isOnTeam) { try care.isOf($0, by: $1, day: $2) }
             }
             last = newest.number
+        }
+        findings.openings = try findings.openings.filter { opening, lastMs in
+            try opening.reason != .joined
+                || !hasRecordedCare(opening.person, of: opening.subject, sinceMs: lastMs)
         }
         let evidence = InsiderEvidence(records: records)
         var staff: [Identifier: InsiderReport.Party] = [:]
@@ -116,6 +123,18 @@ extension AccessControl {
                 guard try await care.was(of: one.subject, by: one.person) else { continue }
                 report.explain(one.person, one.subject)
             }
+        }
+    }
+
+    /// Whether a clerk read only what the desks work with, which needs no relationship.
+    private func isDeskWork(_ receipt: WireAccessReceipt) throws -> Bool {
+        let roles = receipt.roles.compactMap(Role.init(rawValue:))
+        guard roles.filter(Role.recordAuthors.contains) == [.registrationClerk],
+            receipt.kind != AccessNote.Kind.export.rawValue, !receipt.records.isEmpty
+        else { return false }
+        return try receipt.records.allSatisfy { id in
+            let row = try Identifier(id).flatMap { try records.index.current(record: $0) }
+            return row.map { AccessControl.deskTypes.contains($0.type) } == true
         }
     }
 

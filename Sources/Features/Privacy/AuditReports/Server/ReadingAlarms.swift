@@ -42,6 +42,8 @@ final class ReadingTallies: Sendable {
         _ records: [Identifier], of patient: Identifier, by person: Identifier, isJoining: Bool,
         treats: (Identifier) throws -> Bool
     ) throws -> Bool {
+        // Having been on duty before does not excuse what joining opens.
+        if isJoining { change(person) { _ = $0.treated.remove(patient) } }
         let (isSettled, isKnown) = change(person) {
             (
                 $0.hasAlarmed || $0.treated.contains(patient) || $0.strangers[patient] == true,
