@@ -104,6 +104,7 @@ struct ForbiddenPartTests {
             "Appointment", String(left.trimmingPrefix("Appointment/")),
             #","status":"proposed","participant":["#
                 + #"{"actor":{"reference":"Patient/42"},"status":"accepted"}]"#)
+        try await clinic.openAllCharts()
         _ = try await hospital.share("42", with: clinic.member)
         let doctor = Viewer(clinic.node, [.practitioner])
         try await LaterConsentTests.wait(

@@ -199,6 +199,7 @@ struct LaterConsentTests {
         _ = try await Self.give(draft, ada)
         try await Self.wait("the doctor reads", for: [doctor], copies, areRead: true)
         #expect(try await nurse.refusal(copies[0])?.code == .notFound)
+        try await clinic.openAllCharts()
         _ = try await hospital.share("41", [copies[0]], with: clinic.member)
         try await Self.wait("the nurse reads", for: [nurse], [copies[0]], areRead: true)
         #expect(try await nurse.refusal(copies[1])?.code == .notFound)
