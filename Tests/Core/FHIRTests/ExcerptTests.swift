@@ -120,7 +120,8 @@ import Testing
         #expect(try goes(Self.snomed, "31978002", "Fracture of tibia (disorder)"))
         #expect(try !goes(Self.snomed, "31978002"))
         for code in ["E11.9", "F03", "J45", "S52.5", "Z23"] { #expect(try goes(Self.icd, code)) }
-        for code in ["F70", "R45.4", "T42.4", "Y10", "Z59.0", "Z63.0", "Z65.1"] {
+        let doubtful = "E88.14 F70 K67.0 M73.0 R45.4 T42.4 T65.0X3 Y10 Z59.0 Z63.0 Z65.1"
+        for code in doubtful.split(separator: " ").map(String.init) {
             #expect(try !goes(Self.icd, code, "Asthma"), "\(code)")
         }
     }

@@ -49,13 +49,15 @@ package enum OrdinaryWords {
         cápsulas del desayuno después diario diaria dolor domingo dos durante días el fiebre gotas \
         hasta hora jueves las los luego lunes martes mañana media medio mes meses miércoles máximo \
         necesario noche nunca por reducir semana semanal semanas sin sobre suspender sábado \
-        tableta tabletas tarde tomar tres una uno vaso viernes y
+        tableta tabletas tarde tomar tres una uno vaso viernes y adjust adjusted mon tue wed thu \
+        fri sat sun target
         """
     private static let forms = """
         ampoule application cap caps capsule capsules cream drop drops gel infusion inhalation \
         inhaled inhaler injection intramuscular intravenous iv mouth nasal ointment oral orally \
         pack patch patches po puff puffs route sachet sachets sc solution spray sprays \
-        subcutaneous sublingual suspension syrup tab tablet tablets tabs topical
+        subcutaneous sublingual suspension syrup tab tablet tablets tabs topical intramuscularly \
+        intravenously subcutaneously sublingually topically
         """
     private static let units = """
         beats bpm breaths c cel celsius cm d deg degc degf degrees dl fl g gram grams h hg in iu \
@@ -93,7 +95,7 @@ package enum OrdinaryWords {
         provisional range reactive recurrence reference refuted relapse remission remote resolved \
         routine severe signs stay trace unconfirmed unknown urgent visit vital ward yes admission \
         check diagnostic follow general hospital medical nurse patient physician practice \
-        procedure referral room structure dr mr mrs ms prof oid urn uuid
+        procedure referral room structure dr mr mrs ms prof oid urn uuid poor site specified
         """
     /// More words for the name of a standard code: anatomy, diseases, procedures and tests.
     private static let medical = Set(words(medicalText))
@@ -160,8 +162,8 @@ package enum OrdinaryWords {
         ulcerative ulna ultrasonography uncomplicated unspecified urinary urobilinogen urticaria \
         using vaccination valve varicose vascular vein venom ventilation ventricle ventricular \
         verbal vertebra vertigo vessel view views vision vol vomiting walnut wbc wheat wheezing \
-        whiplash wound xr \
-        coma ecog flow glasgow motor opening performance response tests
+        whiplash wound xr coma ecog flow glasgow motor opening performance response tests \
+        anaphylactic
         """
     private static let vaccines = Set(
         words(

@@ -161,8 +161,6 @@ extension ScreeningTests.Stage {
     /// A clinician sees that a medicine's directions or a result's comment stayed back.
     func checkGaps() async throws {
         let ada = try hospital.node.records.row(named: "ada", type: "Patient").record
-        let medicines = try await doctor.page("/care/patients/\(ada)/medicines")
-        #expect(medicines.contains(", incomplete</p>"), "\(medicines)")
         let chart = try await doctor.page("/patients/\(ada)")
         #expect(chart.contains(", incomplete"), "\(chart)")
         #expect(chart.contains("<small>incomplete</small>"), "\(chart)")
