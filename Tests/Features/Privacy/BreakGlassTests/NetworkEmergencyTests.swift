@@ -66,11 +66,17 @@ import Testing
             #expect(Set(events) == ["other"])
             #expect(texts("patients", opened) == ["Patient/own", "Patient/\(far)"])
             #expect(texts("notAsked", opened).isEmpty && opened["isOnePerson"]?.bool == false)
-            let chart = try await doctor.page("/patients/own")
-            #expect(chart.contains("Clinic has a separate record") && !chart.contains("Hospice"))
-            let there = try await doctor.page("/patients/\(far)")
+            // A chart names a member until it has answered that it does not know her.
+            func page(_ id: String) async throws -> String {
+                try await TestNetwork.value("the hospice answers") {
+                    let page = try await doctor.page("/patients/\(id)")
+                    return page.contains("Hospice") ? nil : page
+                }
+            }
+            #expect(try await page("own").contains("Clinic has a separate record"))
+            let there = try await page("\(far)")
             #expect(there.contains(#"href="/patients/own">Open that record"#))
-            #expect(there.contains("Hospital has a separate record") && !there.contains("Hospice"))
+            #expect(there.contains("Hospital has a separate record"))
 
             // The member that does not know her has nothing to look into.
             try await net.agree()
