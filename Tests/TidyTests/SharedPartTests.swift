@@ -15,7 +15,7 @@ struct SharedPartTests {
 
     private static let patterns = [
         Pattern(
-            texts: ["86_400", "86400", "3_600", "60_000", "146_097"],
+            texts: ["86_400", " 86400", "(86400", "3_600", "60_000", "146_097"],
             use: "`Duration` and `CivilDate`", except: "/CivilTime/"),
         Pattern(
             texts: [#""type": "transaction""#, #""method": "P"#],

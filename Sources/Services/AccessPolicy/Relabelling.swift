@@ -121,14 +121,7 @@ struct Relabelling {
             }
             // Keep the classes that its author added to an explicit label.
             if label.isFixed || !mayLower { classes.bits |= one.data.sensitivity.bits }
-            // Up to 0.5.0, a later write could drop what an officer had said.
-            if (1..<one.row.version).contains(one.data.judgedIn),
-                let row = try records.index.version(record: one.row.record, one.data.judgedIn)
-            {
-                classes.bits |= try await records.open(row, for: .rewrite, isDecided: true).sidecar
-                    .sensitivity
-                    .bits
-            }
+            classes.bits |= try await dropped(from: one)
             var next = Judged(found: one, classes: classes)
             if !label.isKnown { next.classes.bits |= unknown }
             let names = label.sources.map { "\($0.type)/\($0.id)" }
@@ -166,6 +159,14 @@ struct Relabelling {
         inherit(&judged)
         try await inheritByQuotation(&judged)
         return judged
+    }
+
+    /// What an officer had said of a record. Up to 0.5.0, a later write could drop that.
+    private func dropped(from one: FoundRecord) async throws -> UInt32 {
+        guard (1..<one.row.version).contains(one.data.judgedIn),
+            let row = try records.index.version(record: one.row.record, one.data.judgedIn)
+        else { return 0 }
+        return try await records.open(row, for: .rewrite, isDecided: true).sidecar.sensitivity.bits
     }
 
     /// Makes each record that was labelled late a source of the earlier records that quote it.

@@ -293,19 +293,23 @@ struct ScreeningTests {
             #expect(try await access.relabel(after: nil, by: officer.caller).changed.isEmpty)
             try await officer.label("Condition", "liver", as: "none")
             #expect(try labelled(at: stage.hospital).isEmpty)
+            try await labelLaterNotes(stage, by: officer)
+        }
+    }
 
-            // A keyword counts while another record has its class, also after a relabelling.
-            let told = "She is HIV positive."
-            let result = #""status":"final","code":\#(Self.glucose),"valueString":"\#(told)""#
-            let notes = [("DocumentReference", Self.note(told)), ("Observation", result)]
-            for label in ["hiv", "none"] {
-                try await officer.label("Condition", "liver", as: label)
-                for (type, elements) in notes { _ = try await stage.write(type, label, elements) }
-                #expect(try await access.relabel(after: nil, by: officer.caller).changed.isEmpty)
-                for (type, _) in notes {
-                    let found = try access.records.index.found(type: type, fhirID: "hiv")
-                    #expect(found?.data.sensitivity.codes == (label == "hiv" ? ["hiv"] : []))
-                }
+    private func labelLaterNotes(_ stage: Stage, by officer: TestPerson) async throws {
+        let access = stage.hospital.node.access
+        // A keyword counts while another record has its class, also after a relabelling.
+        let told = "She is HIV positive."
+        let result = #""status":"final","code":\#(Self.glucose),"valueString":"\#(told)""#
+        let notes = [("DocumentReference", Self.note(told)), ("Observation", result)]
+        for label in ["hiv", "none"] {
+            try await officer.label("Condition", "liver", as: label)
+            for (type, elements) in notes { _ = try await stage.write(type, label, elements) }
+            #expect(try await access.relabel(after: nil, by: officer.caller).changed.isEmpty)
+            for (type, _) in notes {
+                let found = try access.records.index.found(type: type, fhirID: "hiv")
+                #expect(found?.data.sensitivity.codes == (label == "hiv" ? ["hiv"] : []))
             }
         }
     }

@@ -71,20 +71,7 @@ extension AccessControl {
                     findings.openings[.init(person: person, subject: subject, reason: reason)] =
                         receipt.atMs
                 }
-                if WaitingWork.explains(receipt) { receipt.rule = AccessStep.order.rawValue }
-                // What another member says of who treats a patient explains as much as a consent.
-                if receipt.rule == AccessStep.relationship.rawValue,
-                    try Digest(receipt.basis).flatMap(state.basis) != nil
-                {
-                    receipt.rule = AccessStep.consent.rawValue
-                }
-                // So does a release: those whom the member asks agreed to what one person got.
-                if receipt.rule == AccessStep.share.rawValue,
-                    try Digest(receipt.basis).flatMap({ try state.overlay.value(.release($0)) })
-                        != nil
-                {
-                    receipt.rule = AccessStep.consent.rawValue
-                }
+                try explain(&receipt)
                 if receipt.rule == AccessStep.consent.rawValue, let id = Digest(receipt.basis) {
                     let isGeneral = try general[id] ?? isForAll(consent: id)
                     general[id] = isGeneral
@@ -123,6 +110,24 @@ extension AccessControl {
                 guard try await care.was(of: one.subject, by: one.person) else { continue }
                 report.explain(one.person, one.subject)
             }
+        }
+    }
+
+    /// Gives a read the rule of an order or a consent if its basis explains as much.
+    private func explain(_ receipt: inout WireAccessReceipt) throws {
+        if WaitingWork.explains(receipt) { receipt.rule = AccessStep.order.rawValue }
+        // What another member says of who treats a patient explains as much as a consent.
+        if receipt.rule == AccessStep.relationship.rawValue,
+            try Digest(receipt.basis).flatMap(state.basis) != nil
+        {
+            receipt.rule = AccessStep.consent.rawValue
+        }
+        // So does a release: those whom the member asks agreed to what one person got.
+        if receipt.rule == AccessStep.share.rawValue,
+            try Digest(receipt.basis).flatMap({ try state.overlay.value(.release($0)) })
+                != nil
+        {
+            receipt.rule = AccessStep.consent.rawValue
         }
     }
 

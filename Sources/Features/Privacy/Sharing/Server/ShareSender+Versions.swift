@@ -249,7 +249,7 @@ extension ShareSender {
             && !isScreenedOut(data, by: given)
     }
 
-    /// Whether the share's purpose, its rule and the objections let a record with this label through.
+    /// Whether the share's purpose, its rule and the objections let a record with this label go.
     ///
     /// - Parameter isDated: false for a deletion. A Patient has no clinical date either.
     func reaches(_ given: Given, _ data: AccessedData, as label: Choice<Sensitivity>, isDated: Bool)
