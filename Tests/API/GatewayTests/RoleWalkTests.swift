@@ -15,6 +15,8 @@ import Testing
 /// Every role on every route, over a live socket, with people whom the ledger really knows.
 @Suite(.serialized, .sharedServer) struct RoleWalkTests {
     @Test func everyRouteAnswersEveryRoleAsTheTableSays() async throws {
+        // Without an officer, administrators would stand in on some routes.
+        _ = try await SharedServer.server.enrol(WalletKey.generate(), roles: [.privacyOfficer])
         // Alone, because an administrator's requests change the node.
         try await walk(as: .administrator)
         // Together, because the node delays its answers to hide their duration.
