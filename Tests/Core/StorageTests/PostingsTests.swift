@@ -47,8 +47,23 @@ import Testing
                 #expect(try Postings(db).levels.count > 2)
                 #expect(
                     try PostingsCheck(db).problems().allSatisfy { $0.contains("token systems") })
+                try expectRemovalToReadNoOlderLevel(db)
             }
         }
+    }
+
+    /// Damages all levels behind the first, so that reading one of their blocks throws.
+    private func expectRemovalToReadNoOlderLevel(_ db: Database) throws {
+        let levels = try Postings(db).levels.filter { $0 > 0 }
+        let level = try #require(levels.min())
+        let stored = try #require(try StoredBlock.first(of: level, from: [], db))
+        try db.run(
+            "UPDATE blocks SET keys = x'FF' WHERE id IN (SELECT block FROM fences WHERE level > ?)",
+            [.int(level)])
+        var writer = try PostingsWriter(db, IndexPlanning.tinyLevels.postings)
+        try writer.apply(removing: Self.list([stored.block.last]), adding: KeyList())
+        let next = try StoredBlock.first(of: level, from: stored.block.last, db)
+        #expect(next?.block.last != stored.block.last)
     }
 
     private func compare(

@@ -88,17 +88,23 @@ struct PostingsWriter {
             changedLevels.insert(level)
         }
         let delete = try db.statement("DELETE FROM recent_keys WHERE key = ?")
+        var left = KeyList()
         for key in keys {
             try delete.run([.blob([UInt8](key))])
-            count(-(try db.changedRows), in: 0)
+            let deleted = try db.changedRows
+            count(-deleted, in: 0)
+            if deleted == 0 { left.append(key) }
         }
+        // Each key is in one level, so the large levels are read only for old keys.
         for level in counts.indices.dropFirst() where counts[level] > 0 {
-            try remove(keys, from: level)
+            left = try remove(left, from: level)
         }
     }
 
-    private mutating func remove(_ keys: KeyList, from level: Int) throws {
+    /// Returns those of the sorted keys that the level did not have, in order.
+    private mutating func remove(_ keys: KeyList, from level: Int) throws -> KeyList {
         let output = BlockWriter(bytesMax: limits.blockBytes)
+        let absent = KeyList()
         var next = 0
         while next < keys.count,
             let stored = try StoredBlock.first(of: level, from: [UInt8](keys[next]), db)
@@ -106,7 +112,10 @@ struct PostingsWriter {
             var removed = 0
             let first = next
             try stored.block.forEach { key in
-                while next < keys.count, keys[next].compare(key) < 0 { next += 1 }
+                while next < keys.count, keys[next].compare(key) < 0 {
+                    absent.append(keys[next])
+                    next += 1
+                }
                 guard next < keys.count, keys[next].compare(key) == 0 else {
                     output.append(key)
                     return true
@@ -121,6 +130,8 @@ struct PostingsWriter {
             try replace([stored], with: blocks, in: level)
             count(-removed, in: level)
         }
+        for place in next..<keys.count { absent.append(keys[place]) }
+        return absent
     }
 
     /// Rewrites the blocks that get new keys. Neighbours are cut anew together, which fills them.
