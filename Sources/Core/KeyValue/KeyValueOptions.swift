@@ -1,4 +1,6 @@
-/// How a key-value folder is opened. Memory is bounded by these numbers, not by the data.
+import Glibc
+
+/// How a key-value folder is opened. These numbers bound its memory.
 package struct KeyValueOptions: Sendable {
     /// A read-only open MUST NOT change any file of the folder, and creates none.
     package var readOnly = false
@@ -15,8 +17,8 @@ package struct KeyValueOptions: Sendable {
     package var blockCacheBytes = 16 << 20
 
     /// Files kept open, each with its index and filter in memory: about 1 MB for a table of 64 MiB.
-    /// Below the usual limit of 1,024 descriptors a process, with room for sockets.
-    package var openFilesMax = 256
+    /// A read from any other file loads both again, which costs a hundred times the read itself.
+    package var openFilesMax = KeyValueOptions.openFiles(ofLimit: sysconf(Int32(_SC_OPEN_MAX)))
 
     /// Whether the last level, which has most rows and is rewritten least, is compressed with LZ4.
     package var compressesOldRows = false
@@ -30,6 +32,13 @@ package struct KeyValueOptions: Sendable {
 
     package init() {}
 
+    /// A store's share of the descriptors of its process. A node has four stores, and sockets.
+    static func openFiles(ofLimit limit: Int) -> Int {
+        min(max(limit / 8, openFilesRange.lowerBound), openFilesRange.upperBound)
+    }
+
+    /// From what fits the usual limit of 1,024 descriptors to the files of a terabyte.
+    private static let openFilesRange = 256...16_384
     /// Memtables at once: one that takes writes, and others that wait to be written out, so that a
     /// burst need not wait for the disk.
     static let writeBuffers: Int32 = 4
@@ -50,9 +59,13 @@ package struct KeyValueOptions: Sendable {
     /// `bytesPerSecond` builds a queue that delays other syncs.
     ///
     /// The manifest grows by a line for each flush, so 64 KiB are preallocated, not 4 MiB.
+    ///
+    /// Open files are kept in one list. Divided among RocksDB's usual 64, they would push each
+    /// other out of the fuller ones long before there are `openFilesMax`.
     static let further =
         "memtable_insert_with_hint_prefix_extractor=rocksdb.FixedPrefix.1;"
-        + "strict_bytes_per_sync=true;manifest_preallocation_size=65536"
+        + "strict_bytes_per_sync=true;manifest_preallocation_size=65536;"
+        + "table_cache_numshardbits=0"
     /// Small blocks: the reads are points of some 100 bytes, and a block is what a miss costs.
     static let blockBytes = 4 << 10
     /// Bytes of a new file after which they are sent to the disk.
@@ -64,6 +77,7 @@ package struct KeyValueOptions: Sendable {
     static let fairness: Int32 = 10
     /// RocksDB's own diagnostics, kept short.
     static let infoLogFiles = 2
-    /// One flush and one compaction beside the server's own work.
-    static let backgroundJobs: Int32 = 2
+    /// One flush and two compactions, on threads that all stores share. With one compaction, a
+    /// store whose writes are throttled would wait for that of another while a core is idle.
+    static let backgroundJobs: Int32 = 3
 }

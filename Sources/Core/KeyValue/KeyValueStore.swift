@@ -184,7 +184,9 @@ package final class KeyValueStore: Sendable {
         _ body: (OpaquePointer, Families.Segment) throws -> ScanStep
     ) throws {
         try connection.use {
-            let segments = connection.families.segments(from: start)
+            let segments = connection.families.segments(from: start).filter { segment in
+                end.map { segment.start.lexicographicallyPrecedes($0) } ?? true
+            }
             let options: OpaquePointer = rocksdb_readoptions_create()
             let snapshot: OpaquePointer? =
                 segments.count > 1 ? rocksdb_create_snapshot(connection.database) : nil

@@ -20,9 +20,9 @@ extension KeyValueStore {
         prefix: [UInt8], from start: [UInt8]? = nil, _ visit: ScanVisitor
     ) throws {
         let first = start.map { prefix.lexicographicallyPrecedes($0) ? $0 : prefix } ?? prefix
-        try walk(from: first) { key, value in
-            key.starts(with: prefix) ? try visit(key, value) : .stop
-        }
+        // Without an end, the scan would step over all deleted keys behind its last entry.
+        let end = prefix.lastIndex { $0 < .max }.map { Array(prefix[..<$0]) + [prefix[$0] + 1] }
+        try scan(from: first, to: end, visit)
     }
 
     /// Visits the entries from `start` (with it) to `end` (without it; to the last one if `nil`).

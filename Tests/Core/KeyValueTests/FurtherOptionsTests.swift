@@ -52,7 +52,7 @@ import Testing
         #expect(!notes.isEmpty)
         for line in [
             "memtable_insert_with_hint_prefix_extractor=rocksdb.FixedPrefix.1",
-            "strict_bytes_per_sync=true",
+            "strict_bytes_per_sync=true", "table_cache_numshardbits=0",
         ] {
             #expect(notes.values.allSatisfy { $0.range(of: Data(line.utf8)) != nil }, "\(line)")
         }

@@ -71,6 +71,9 @@ private func fill(_ store: KeyValueStore, _ range: Range<Int>, bytes: Int = 100)
             try keys { try store.scan(prefix: [0x62], from: [0x62, 0x61], $0) } == ["ba"])
         #expect(try keys { try store.scan(prefix: [0x62], from: [0x61], $0) } == ["b", "ba"])
         #expect(try keys { try store.scan(prefix: [0xFF], $0) } == ["ÿÿ"])
+        #expect(try keys { try store.scan(prefix: [0x61], $0) } == ["a"])
+        #expect(try keys { try store.scan(prefix: [0x61, 0xFF], $0) } == [])
+        #expect(try keys { try store.scan(prefix: [0x61], from: [0x62], $0) } == [])
         #expect(try keys { try store.scan(from: [0x61], to: [0x62, 0x61], $0) } == ["a", "b"])
         var visits = 0
         try store.scan(prefix: []) { _, _ in
