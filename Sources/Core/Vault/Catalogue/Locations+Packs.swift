@@ -113,8 +113,13 @@ extension Locations {
         // Reuse the stored row: it has the entries, which erasure searches.
         guard let row = rows.lazy.compactMap({ $0 }).first else { return }
         var batch = WriteBatch()
-        for (name, key) in zip(names, keys) {
-            if late.contains(name) { batch.put(key, row) } else { batch.delete(key) }
+        for (place, key) in keys.enumerated() {
+            if late.contains(names[place]) {
+                batch.put(key, row)
+            } else if rows[place] != nil {
+                // Every scan for replaced packs steps over the tombstones, so none is wasted.
+                batch.delete(key)
+            }
         }
         try vaultErrors { try store.write(batch, durable: false) }
     }

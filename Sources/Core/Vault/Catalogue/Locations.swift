@@ -52,8 +52,11 @@ struct Locations: Sendable {
         let isCold = isCold(record)
         // A move does not count as a use, and a rebuild must not recall cold packs.
         let used = try old.compactMap { try row(of: $0.pack)?.state?.usedDay }.max() ?? today()
+        // The rows of versions that move are overwritten below, and need no deletion.
+        let moved = Set(old.isEmpty ? [] : Self.keys(of: record))
         for old in old {
-            try apply(old, as: nil, at: position, in: &batch)
+            for key in Self.keys(of: old) where !moved.contains(key) { batch.delete(key) }
+            batch.delete(Self.key(pack: old.pack))
             if !isRebuilding, old.pack != record.pack {
                 batch.put(Self.replacedKey(old.pack), try old.wire.serializedBytes())
             }
@@ -114,7 +117,12 @@ struct Locations: Sendable {
     }
 
     /// The packs that hold any part of a version, also where some of it is missing.
-    func packs(holding locator: Identifier) throws -> [Identifier] { try scan(locator).map(\.pack) }
+    func packs(holding locator: Identifier) throws -> [Identifier] {
+        // A scan seeks in every level of the store, where a point read asks the filters.
+        let first = try vaultErrors { try store.get([1] + locator.bytes + [0, 0, 0, 0]) }
+        if let only = first.flatMap({ Location($0) }), only.content.isFinal { return [only.pack] }
+        return try scan(locator).map(\.pack)
+    }
 
     private func scan(_ locator: Identifier) throws -> [Location] {
         var rows: [Location?] = []
@@ -170,6 +178,11 @@ struct Locations: Sendable {
         var key = [1] + content.locator.bytes
         key.append(bigEndian: content.segment)
         return key
+    }
+
+    /// The keys of a pack's locations.
+    private static func keys(of record: PackRecord) -> [[UInt8]] {
+        record.entries.filter { $0.kind == .content }.map { key($0) }
     }
 
     static func key(pack: Identifier) -> [UInt8] { [2] + pack.bytes }
