@@ -143,10 +143,15 @@ package struct RecordReader: Sendable {
         return stored
     }
 
+    /// A record with more versions has a total only if one page holds them: each must be opened.
+    private static let countedVersionsMax = 100
+
     /// Up to `count` versions of a resource, newest first, with numbers below `before` and written
-    /// at or after `sinceMs`.
+    /// at or after `sinceMs`, that were the newest at some moment of `currentMs`. Hidden versions
+    /// are not counted, and do not affect page boundaries.
     package func history(
-        type: String, id: String, count: Int, before: UInt32?, sinceMs: Int64? = nil
+        type: String, id: String, count: Int, before: UInt32?, sinceMs: Int64? = nil,
+        currentMs: ClosedRange<Int64> = Int64.min...Int64.max
     ) async throws -> HistoryPage {
 
         if Self.supportingTypes.contains(type) { try await findSupporting() }
@@ -156,14 +161,47 @@ package struct RecordReader: Sendable {
         } catch let error as NodeError where error.code == .gone {
             return HistoryPage(erased: try records.state.erased(type, id))
         }
+        let rows = try records.index.history(
+            record: found.row.record, sinceMs: sinceMs, currentMs: currentMs)
+        let countsAll = found.row.version <= Self.countedVersionsMax
+        // Without a total, it is enough to know whether a version follows the page.
+        let (visible, areDecided) = try await visibleVersions(
+            countsAll ? rows : rows.filter { $0.version < before ?? .max }, of: found,
+            stoppingAfter: countsAll ? .max : max(1, count))
         let page = try await records.history(
-            of: found.row, count: count, before: before, sinceMs: sinceMs, isDecided: true,
-            room: room)
+            of: visible, count: count, before: before, isDecided: true, room: room)
         let versions = try page.versions.filter { version in
             try version.stored.map { try isShown($0, of: found) } ?? true
         }
+        let isWhole = before == nil && page.nextCursor == nil
+        let total: Int? = isWhole ? versions.count : countsAll && areDecided ? visible.count : nil
         return HistoryPage(
-            versions: try versions.map(redacted), total: page.total, nextCursor: page.nextCursor)
+            versions: try versions.map(redacted), total: total, nextCursor: page.nextCursor)
+    }
+
+    /// The versions that the caller may see, up to one more than `count`. Not audited.
+    ///
+    /// A version that does not open stays undecided, so that only its own page fails.
+    private func visibleVersions(
+        _ rows: [VersionRow], of found: FoundRecord, stoppingAfter count: Int
+    ) async throws -> (rows: [VersionRow], areDecided: Bool) {
+        await records.bring(rows.prefix(count).filter { !$0.deleted })
+        let start = ContinuousClock.now
+        var visible = [VersionRow]()
+        var areDecided = true
+        for row in rows where visible.count <= count {
+            do {
+                if !row.deleted {
+                    let stored = try await records.open(
+                        row, for: .rule, isDecided: true, room: room)
+                    guard try isShown(stored, of: found, isAudited: false) else { continue }
+                }
+            } catch let error as NodeError where error.isOfOne(since: start) {
+                areDecided = false
+            }
+            visible.append(row)
+        }
+        return (visible, areDecided)
     }
 
     /// Version and media type of a Binary, without its content; the newest where no version is
@@ -240,7 +278,7 @@ package struct RecordReader: Sendable {
     /// because it may concern another patient or be more sensitive.
     func isShown(
         _ stored: StoredVersion, of found: FoundRecord, to operation: AccessOperation = .read,
-        by interaction: TokenScope.Interactions = .read
+        by interaction: TokenScope.Interactions = .read, isAudited: Bool = true
     ) throws -> Bool {
         if try records.showsErasedPatient(stored, of: found) { return false }
         if try hidesSupporting(stored, of: found) { return false }
@@ -278,8 +316,9 @@ package struct RecordReader: Sendable {
             guard try decide(theirs, operation).isPermitted else { return false }
         }
         guard found.row.type != "Binary", data != found.data else { return true }
-        return try doing(interaction).authorize(
-            operation == .export ? .export : .opening, FoundRecord(row: stored.row, data: data),
-            operation)
+        let version = FoundRecord(row: stored.row, data: data)
+        let reader = doing(interaction)
+        guard isAudited else { return try reader.judge(version, operation).decision.isPermitted }
+        return try reader.authorize(operation == .export ? .export : .opening, version, operation)
     }
 }

@@ -77,11 +77,18 @@ struct SightTests {
             #expect(try await nurse.refusal("Observation/\(observations[1])") == nil)
             let first = try await nurse.refusal("Observation/\(observations[1])", version: "1")
             #expect(first?.code == .notFound)
-            let history = try await nurse.request {
-                try await $0.history(
-                    type: "Observation", id: observations[1], count: 9, before: nil)
+            for count in [1, 9] {
+                let history = try await nurse.request {
+                    try await $0.history(
+                        type: "Observation", id: observations[1], count: count, before: nil)
+                }
+                #expect(history.versions.map(\.row.version) == [2])
+                #expect(history.total == 1 && history.nextCursor == nil)
             }
-            #expect(history.versions.map(\.row.version) == [2])
+            let earlier = try await nurse.request {
+                try await $0.history(type: "Observation", id: observations[1], count: 1, before: 2)
+            }
+            #expect(earlier.versions.isEmpty && earlier.total == 1)
         }
     }
 

@@ -1,3 +1,4 @@
+package import LedgerCore
 import NodeSupport
 package import SearchIndex
 
@@ -16,6 +17,17 @@ extension RecordIndex {
         }
     }
 
+    /// A record's versions that were written at or after `sinceMs`, and were the newest at some
+    /// moment of a period. Newest first.
+    package func history(record: Identifier, sinceMs: Int64?, currentMs: ClosedRange<Int64>) throws
+        -> [VersionRow]
+    {
+        let rows = try history(record: record).filter { $0.lastUpdatedMs <= currentMs.upperBound }
+        let first = rows.first { $0.lastUpdatedMs <= currentMs.lowerBound }
+        let oldestMs = max(sinceMs ?? .min, first?.lastUpdatedMs ?? .min)
+        return rows.filter { $0.lastUpdatedMs >= oldestMs }
+    }
+
     /// Whether a version creates its resource: the first, or the first after a deletion.
     func isCreation(_ row: VersionRow) throws -> Bool {
         guard !row.deleted else { return false }
@@ -28,29 +40,15 @@ extension Records {
     package func history(
         type: String, id: String, _ asked: HistoryQuery, as reader: (any WriteAuthorizer)?
     ) async throws -> HistoryPage {
-        var before = try asked.before()
-        var sinceMs = asked.sinceMs
-        var total = Int?.none
-        let period = asked.currentMs
-        if period != Int64.min...Int64.max, let row = try index.current(type: type, fhirID: id) {
-            let rows = try index.history(record: row.record)
-                .filter { $0.lastUpdatedMs <= period.upperBound }
-            let first = rows.first { $0.lastUpdatedMs <= period.lowerBound }
-            let oldestMs = max(sinceMs ?? .min, first?.lastUpdatedMs ?? .min)
-            before = min(before ?? .max, (rows.first?.version ?? 0) + 1)
-            sinceMs = oldestMs
-            total = rows.count { $0.lastUpdatedMs >= oldestMs }
+        let before = try asked.before()
+        guard let reader else {
+            return try await history(
+                type: type, id: id, count: asked.count, before: before, sinceMs: asked.sinceMs,
+                currentMs: asked.currentMs)
         }
-        let page =
-            if let reader {
-                try await reader.history(
-                    type: type, id: id, count: asked.count, before: before, sinceMs: sinceMs)
-            } else {
-                try await history(
-                    type: type, id: id, count: asked.count, before: before, sinceMs: sinceMs)
-            }
-        guard let total, page.erasure == nil else { return page }
-        return HistoryPage(versions: page.versions, total: total, nextCursor: page.nextCursor)
+        return try await reader.history(
+            type: type, id: id, count: asked.count, before: before, sinceMs: asked.sinceMs,
+            currentMs: asked.currentMs)
     }
 
     /// A history entry for a version that the caller may read.

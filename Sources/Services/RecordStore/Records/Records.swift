@@ -124,23 +124,23 @@ package final class Records: Sendable {
     }
 
     /// Up to `count` versions of a resource, newest first, with numbers below `before` and written
-    /// at or after `sinceMs`.
+    /// at or after `sinceMs`, that were the newest at some moment of `currentMs`.
     package func history(
-        type: String, id: String, count: Int, before: UInt32? = nil, sinceMs: Int64? = nil
+        type: String, id: String, count: Int, before: UInt32? = nil, sinceMs: Int64? = nil,
+        currentMs: ClosedRange<Int64> = Int64.min...Int64.max
     ) async throws -> HistoryPage {
         guard let current = try index.current(type: type, fhirID: id) else {
             return HistoryPage(erased: try state.erased(type, id))
         }
-        return try await history(of: current, count: count, before: before, sinceMs: sinceMs)
+        let rows = try index.history(record: current.record, sinceMs: sinceMs, currentMs: currentMs)
+        return try await history(of: rows, count: count, before: before)
     }
 
-    /// The history of a record that was already looked up.
+    /// A page of these versions of one record, which are given newest first.
     package func history(
-        of current: VersionRow, count: Int, before: UInt32?, sinceMs: Int64? = nil,
-        isDecided: Bool = false, room: ResponseMemoryBudget? = nil
+        of rows: [VersionRow], count: Int, before: UInt32?, isDecided: Bool = false,
+        room: ResponseMemoryBudget? = nil
     ) async throws -> HistoryPage {
-        let rows = try index.history(record: current.record)
-            .filter { $0.lastUpdatedMs >= sinceMs ?? .min }
         let asked = rows.filter { $0.version < before ?? .max }.prefix(max(1, count))
         let page = asked.prefix(try await fitting(Array(asked), room))
         let next = page.last.flatMap { last in
@@ -357,7 +357,7 @@ package struct HistoryEntry: Sendable {
 /// A page of a history.
 package struct HistoryPage: Sendable {
     package let versions: [HistoryEntry]
-    /// `nil` where the versions of many records were not counted.
+    /// `nil` where the versions were not counted.
     package let total: Int?
     /// The `_cursor` of the next page; for one resource, the version below which it goes on.
     package let nextCursor: String?

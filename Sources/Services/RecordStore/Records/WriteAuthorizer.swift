@@ -65,7 +65,8 @@ package protocol WriteAuthorizer: Sendable {
     ) async throws -> StoredVersion
     /// Reads a resource's history for an entry of a bundle.
     func history(
-        type: String, id: String, count: Int, before: UInt32?, sinceMs: Int64?
+        type: String, id: String, count: Int, before: UInt32?, sinceMs: Int64?,
+        currentMs: ClosedRange<Int64>
     ) async throws -> HistoryPage
     /// Reads the history of a type, or of all types, for an entry of a bundle.
     func history(type: String?, _ asked: HistoryQuery) async throws -> HistoryPage
