@@ -13,7 +13,8 @@ package struct AccessEntry: Codable, Sendable {
     package let purpose: String
     /// The kinds of audit events, as `WireAccessReceipt.use` names them.
     package var kinds: Set<String> = []
-    /// Resource types of the records; at most one more than `typesMax`.
+    /// Resource types of the records; at most one more than `typesMax`. It is empty if the records
+    /// are too many to look up.
     package var types: Set<String> = []
     /// The name of the application through which they read, if any.
     package var application: String?
@@ -38,6 +39,8 @@ extension AccessEntry {
 
     /// How many of the newest audit events are summarised.
     private static let eventsSummarised = 1_000
+    /// Records of one entry whose types are looked up. Reading more is told as reading "records".
+    private static let typedRecordsMax = 128
 
     /// Who else accessed a patient's records, the latest first. The caller must be the patient or
     /// their guardian, and this look is audited.
@@ -63,6 +66,7 @@ extension AccessEntry {
         }
         let home = try node.engine.state.member(node.identity.member)?.description_p.name ?? ""
         var entries: [AccessGroup: AccessEntry] = [:]
+        var named: [AccessGroup: Set<Identifier>] = [:]
         for receipt in found.receipts.prefix(eventsSummarised) {
             let atMs = Int64(clamping: receipt.readMs)
             let isPersonal = trace.recipient(of: receipt) == nil && !trace.isAutomatic(receipt)
@@ -92,10 +96,16 @@ extension AccessEntry {
             }
             entry.kinds.insert(receipt.use)
             entry.reason = entry.reason ?? OpeningReason(receipt)
-            for record in receipt.records where entry.types.count <= AccessEntry.typesMax {
-                let row = try Identifier(record).flatMap { try records.index.current(record: $0) }
-                if let row { entry.types.insert(row.type) }
+            for field in receipt.records where entry.types.count <= AccessEntry.typesMax {
+                guard named[group, default: []].count <= typedRecordsMax else { break }
+                guard let record = Identifier(field),
+                    named[group, default: []].insert(record).inserted
+                else { continue }
+                if let row = try records.index.current(record: record) {
+                    entry.types.insert(row.type)
+                }
             }
+            if named[group, default: []].count > typedRecordsMax { entry.types = [] }
             entries[group] = entry
         }
         let hasOlder = found.receipts.count > eventsSummarised
