@@ -17,6 +17,23 @@ extension AccessLog {
         package var nextBefore: UInt64?
     }
 
+    /// The events with these numbers, which must ascend. Blocking.
+    package func receipts(numbered numbers: [UInt64]) throws -> [WireAccessReceipt] {
+        guard !numbers.isEmpty else { return [] }
+        return try folded { map in
+            var batch = [EncodedEvent]()
+            return try numbers.map { number in
+                if number > batch.last?.number ?? 0, let position = try map.batch(holding: number) {
+                    batch = try journal.batch(at: position).receipts
+                }
+                guard let first = batch.first?.number, number >= first,
+                    number - first < UInt64(batch.count)
+                else { throw NodeError(.damaged, "audit event \(number) is missing") }
+                return try batch[Int(number - first)].receipt
+            }
+        }
+    }
+
     static let lost = NodeError(
         .unavailable, "the audit log cannot be opened, so only break-glass reads are allowed",
         hint: "`cairn verify --data` reports the damage: restore access/log from a backup, or "

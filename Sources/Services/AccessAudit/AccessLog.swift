@@ -346,10 +346,11 @@ package final class AccessLog: Sendable {
             guard let first = try map.batch(holding: number + 1) else { return [] }
             var found = [WireAccessReceipt]()
             try journal.forEach(from: first) { batch in
-                found += try batch.receipts.filter { $0.number > number }.map { try $0.receipt }
+                let later = batch.receipts.filter { $0.number > number }
+                found += try later.prefix(limit - found.count).map { try $0.receipt }
                 return found.count < limit
             }
-            return Array(found.prefix(limit))
+            return found
         }
     }
 

@@ -17,5 +17,6 @@ package enum AuditReportsFeature: NodeFeature, NoticeKindProvider, StoreOwner {
         context.services.add(
             try AccessLimits(context), as: (any AccessRuleSource).self, (any ReceiverPolicy).self,
             (any RecordNoticeSource).self, (any ShareSuspender).self)
+        context.services.add(ReadReview(context.access), as: (any BackgroundWorker).self)
     }
 }

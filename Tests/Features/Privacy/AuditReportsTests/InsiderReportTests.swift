@@ -23,7 +23,18 @@ import Testing
         let node = try await TestNode(folder.path)
         let day = try await HospitalDay(node)
         try await day.read()
-        let report = try await node.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
+        let sinceMs = TestNode.clock() - 3_600_000
+        let report = try await node.node.insiderReport(sinceMs: sinceMs)
+        // Later reports, of any period, continue an earlier review and must lose nothing by that.
+        try await day.read()
+        let continued = try await node.node.insiderReport(sinceMs: sinceMs)
+        // One more event makes a later period start after all that was reviewed.
+        let request = AccessRequest(node.caller, purpose: .treat, workstation: "ward 3")
+        try await node.node.access.log.keep(request, [AccessNote(.listing, of: nil, nil)])
+        #expect(try await node.node.insiderReport(sinceMs: sinceMs + 3 * 86_400_000).isEmpty)
+        #expect(try await node.node.insiderReport(sinceMs: 0) == continued)
+        #expect(try await node.node.insiderReport(sinceMs: sinceMs) == continued)
+        #expect(continued != report)
         try await node.stop()
 
         let named = Set(report.map(\.person))
@@ -308,6 +319,13 @@ import Testing
         let report = try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
         #expect(ContinuousClock.now - start < .seconds(10))
         #expect(report.map(\.person) == [nurse.person])
+        // The authors of a long chart are remembered, and what is written later still counts.
+        let head = #"{"resourceType":"Observation","id":"late","status":"final","#
+        let body = head + #""code":{"text":"x"},"subject":{"reference":"Patient/41"}}"#
+        _ = try await test.node.records.update(
+            type: "Observation", id: "late", body: Array(body.utf8),
+            WriteRequest(caller: try nurse.caller, reader: nil))
+        #expect(try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000).isEmpty)
         try await test.stop()
     }
 }

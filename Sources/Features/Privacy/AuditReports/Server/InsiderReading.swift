@@ -37,54 +37,53 @@ extension CairnNode {
 
     /// Those reads, and the failed logins.
     func findings(sinceMs: UInt64) async throws -> AuditFindings {
-        try await withTaskExecutorPreference(SerialThread("cairn.report")) {
-            try await access.insiderReport(sinceMs: sinceMs)
-        }
+        let review = services.all(ReadReview.self).first ?? ReadReview(access)
+        return try await review.findings(sinceMs: sinceMs)
     }
 }
 
 extension AccessControl {
-    /// Receipts that are in memory at once.
-    private static let receiptsAtOnce = 4_096
     private static let deskTypes: Set = [
         "Account", "Appointment", "ChargeItem", "Coverage", "Encounter", "Invoice", "Patient",
     ]
 
-    /// Goes through all receipts since a time, however many somebody made.
-    fileprivate func insiderReport(sinceMs: UInt64) async throws -> AuditFindings {
+    /// Accounts for all audit events since a time, however many somebody made.
+    func insiderReport(sinceMs: UInt64, _ review: ReadReview) async throws -> AuditFindings {
         var findings = AuditFindings()
         var report = InsiderReport()
-        var care = Care(records, sinceMs: sinceMs)
+        let firstDay = UInt64(CivilDate.dayNumber(ms: sinceMs))
+        var care = Care(records, review.authors, firstDay: firstDay)
         var general: [Digest: Bool] = [:]
-        var last = try log.count(beforeMs: sinceMs)
-        // What is read meanwhile is for the next report.
-        let end = log.count
-        while last < end {
-            let receipts = try log.receipts(after: last, limit: AccessControl.receiptsAtOnce)
-            guard let newest = receipts.last else { break }
-            // What is read at another member, its own officers look at.
-            for var receipt in receipts where Identifier(receipt.member) == member {
-                if let failure = FailedLogIn(receipt) { findings.add(failure) }
-                if let reason = OpeningReason(receipt), let person = Identifier(receipt.person),
-                    let subject = Identifier(receipt.subject)
-                {
-                    findings.openings[.init(person: person, subject: subject, reason: reason)] =
-                        receipt.atMs
-                }
-                try explain(&receipt)
-                if receipt.rule == AccessStep.consent.rawValue, let id = Digest(receipt.basis) {
-                    let isGeneral = try general[id] ?? isForAll(consent: id)
-                    general[id] = isGeneral
-                    if isGeneral { receipt.rule = "" }
-                }
-                // The access decision knew who was on duty at the time; today's records may not.
-                let isOnTeam =
-                    try receipt.rule == AccessStep.relationship.rawValue
-                    && OpeningReason(receipt) == nil || isDeskWork(receipt)
-                try report.add(receipt, isOnTeam: isOnTeam) { try care.isOf($0, by: $1, day: $2) }
+        let earlier = try log.count(beforeMs: sinceMs)
+        let listings = try review.review(fromDay: firstDay) { event in
+            let failure = FailedLogIn(event)
+            let reason = OpeningReason(event)
+            var receipt = event
+            try explain(&receipt)
+            let isOpen = try InsiderReport.mayReport(receipt) { try care.isOf($0, by: $1, day: $2) }
+            let isNeeded = isOpen || failure != nil || reason != nil
+            guard receipt.number > earlier else { return isNeeded }
+            if let failure { findings.add(failure) }
+            if let reason, let person = Identifier(receipt.person),
+                let subject = Identifier(receipt.subject)
+            {
+                findings.openings[.init(person: person, subject: subject, reason: reason)] =
+                    receipt.atMs
             }
-            last = newest.number
+            guard isOpen else { return isNeeded }
+            if receipt.rule == AccessStep.consent.rawValue, let id = Digest(receipt.basis) {
+                let isGeneral = try general[id] ?? isForAll(consent: id)
+                general[id] = isGeneral
+                if isGeneral { receipt.rule = "" }
+            }
+            // The access decision knew who was on duty at the time; today's records may not.
+            let isOnTeam =
+                try receipt.rule == AccessStep.relationship.rawValue
+                && OpeningReason(receipt) == nil || isDeskWork(receipt)
+            try report.add(receipt, isOnTeam: isOnTeam) { try care.isOf($0, by: $1, day: $2) }
+            return true
         }
+        report.add(listings, fromDay: firstDay)
         findings.openings = try findings.openings.filter { opening, lastMs in
             try opening.reason != .joined
                 || !hasRecordedCare(opening.person, of: opening.subject, sinceMs: lastMs)
@@ -161,11 +160,18 @@ extension AccessControl {
 
 /// Who had to do with whom: whoever treats a patient by name, or writes about them.
 private struct Care {
+    private struct Question: Hashable {
+        let subject, person: Identifier
+        let day: UInt64
+    }
+
     private let records: Records
+    private let chartAuthors: ChartAuthors
+    private var answers: [Question: Bool] = [:]
     private var evidence: InsiderEvidence { InsiderEvidence(records: records) }
     private let sinceMs: UInt64
     /// On which days who wrote about whom: by subject, then by person.
-    private var authors: [Identifier: [Identifier: Set<UInt64>]] = [:]
+    private var authors: [Identifier: ChartAuthors.Days] = [:]
     /// The authors of transactions. One bundle's transaction may be large and about many patients.
     private var signers: [Digest: Identifier] = [:]
     /// Whom visits and the like named before they were changed, and when: by subject.
@@ -176,13 +182,25 @@ private struct Care {
     /// Some 10 MB.
     private static let signersMax = 100_000
 
-    init(_ records: Records, sinceMs: UInt64) {
+    /// - Parameter firstDay: of the reads, since 1970, in UTC.
+    init(_ records: Records, _ chartAuthors: ChartAuthors, firstDay: UInt64) {
         self.records = records
-        self.sinceMs = sinceMs - min(sinceMs, Duration.days(Care.days).ms)
+        self.chartAuthors = chartAuthors
+        sinceMs = Duration.days(firstDay - min(firstDay, Care.days)).ms
     }
 
     /// - Parameter day: since 1970, in UTC.
     mutating func isOf(_ subject: Identifier, by person: Identifier, day: UInt64) throws -> Bool {
+        let question = Question(subject: subject, person: person, day: day)
+        if let known = answers[question] { return known }
+        let answer = try findsCare(of: subject, by: person, day: day)
+        answers[question] = answer
+        return answer
+    }
+
+    private mutating func findsCare(of subject: Identifier, by person: Identifier, day: UInt64)
+        throws -> Bool
+    {
         // Whoever prepares a visit reads before it begins.
         for last in [day, day + Care.days] {
             let treatment = try records.index.treatment(
@@ -194,7 +212,7 @@ private struct Care {
         if try isOnWard(of: subject, person, day: day) { return true }
         if authors[subject] == nil {
             if signers.count > Care.signersMax { signers = [:] }
-            let found = try evidence.authors(about: subject, sinceMs: sinceMs, known: &signers)
+            let found = try chartAuthors.days(about: subject, sinceMs: sinceMs, signers: &signers)
             authors[subject] = found
         }
         let days = authors[subject]?[person] ?? []
@@ -227,29 +245,6 @@ private struct InsiderEvidence {
     let records: Records
     private var index: RecordIndex { records.index }
 
-    /// Who wrote versions about a patient since a time, and on which days since 1970. Nobody here
-    /// wrote copies, whose blocks a node that began with a snapshot may lack.
-    ///
-    /// - Parameter known: the authors of the transactions that were read so far.
-    func authors(
-        about subject: Identifier, sinceMs: UInt64, known: inout [Digest: Identifier]
-    ) throws -> [Identifier: Set<UInt64>] {
-        var authors: [Identifier: Set<UInt64>] = [:]
-        for found in try index.found(ofSubject: subject)
-        where found.data.share == nil && UInt64(clamping: found.row.lastUpdatedMs) >= sinceMs {
-            for (row, place) in try index.places(of: found.row.record) {
-                let atMs = UInt64(clamping: row.lastUpdatedMs)
-                guard atMs >= sinceMs,
-                    let author = try known[place.transaction]
-                        ?? records.reader.written(place.transaction)?.intent.author
-                else { continue }
-                known[place.transaction] = author
-                authors[author, default: []].insert(UInt64(CivilDate.dayNumber(ms: atMs)))
-            }
-        }
-        return authors
-    }
-
     /// Versions of one visit that are looked at: some systems write one with each message.
     private static let formerMax = 64
 
@@ -259,9 +254,12 @@ private struct InsiderEvidence {
         treating subject: Identifier, sinceMs: UInt64
     ) async throws -> [CareParticipant: Int64] {
         var former: [CareParticipant: Int64] = [:]
-        for found in try index.found(ofSubject: subject) where found.data.share == nil {
-            guard CareParticipant.places[found.row.type] != nil else { continue }
-            let versions = try index.history(record: found.row.record)
+        let current = try CareParticipant.places.keys.flatMap {
+            try index.records(ofSubject: subject, type: $0)
+        }
+        for newest in current where newest.version > 1 {
+            guard try index.found(record: newest.record)?.data.share == nil else { continue }
+            let versions = try index.history(record: newest.record)
             let replaced = zip(versions, versions.dropFirst())
                 .filter { next, _ in UInt64(clamping: next.lastUpdatedMs) >= sinceMs }
                 .map { _, row in row }.filter { !$0.deleted }

@@ -74,10 +74,7 @@ package struct InsiderReport: Sendable {
         _ receipt: WireAccessReceipt, isOnTeam: Bool = false,
         isTreated: (_ subject: Identifier, _ by: Identifier, _ day: UInt64) throws -> Bool
     ) rethrows {
-        guard let pair = Pair(receipt), let kind = AccessNote.Kind(rawValue: receipt.kind),
-            ![.refusal, .erasure].contains(kind), receipt.rule != AccessStep.own.rawValue
-        else { return }
-        let day = UInt64(CivilDate.dayNumber(ms: receipt.atMs))
+        guard let (pair, kind, day) = InsiderReport.read(in: receipt) else { return }
         guard kind != .listing else {
             return listed.add(pair, receipt.number, on: day)
         }
@@ -98,6 +95,37 @@ package struct InsiderReport: Sendable {
         if !(isExplained || isOnTeam) || kind == .export {
             opened.add(pair, receipt.number, on: day)
         }
+    }
+
+    /// Adds the bulk listings from a day on, which is counted from 1970.
+    mutating func add(_ listings: BulkListings, fromDay first: UInt64) {
+        for (day, many) in listings.days where day >= first {
+            listed.found.merge(many.found) { $0.union($1) }
+        }
+    }
+
+    /// Whether an opening or export may count in some report. One under a consent may, because the
+    /// consent can end.
+    static func mayReport(
+        _ receipt: WireAccessReceipt,
+        isTreated: (_ subject: Identifier, _ by: Identifier, _ day: UInt64) throws -> Bool
+    ) rethrows -> Bool {
+        guard let (pair, kind, day) = read(in: receipt), kind != .listing else { return false }
+        if kind == .export { return true }
+        if explaining.contains(receipt.rule), receipt.rule != AccessStep.consent.rawValue {
+            return false
+        }
+        return try !isTreated(pair.subject, pair.person, day)
+    }
+
+    /// `nil` unless somebody saw records of another person.
+    fileprivate static func read(in receipt: WireAccessReceipt)
+        -> (pair: Pair, kind: AccessNote.Kind, day: UInt64)?
+    {
+        guard let pair = Pair(receipt), let kind = AccessNote.Kind(rawValue: receipt.kind),
+            ![.refusal, .erasure].contains(kind), receipt.rule != AccessStep.own.rawValue
+        else { return nil }
+        return (pair, kind, UInt64(CivilDate.dayNumber(ms: receipt.atMs)))
     }
 
     /// Each reader and patient with reads that have no known justification.
@@ -184,6 +212,27 @@ package struct InsiderReport: Sendable {
     }
 }
 
+/// Who listed many patients, by day since 1970. Listings are too many to look at twice.
+struct BulkListings: Sendable {
+    fileprivate var days: [UInt64: Many] = [:]
+
+    init() {}
+
+    /// Ignores events that are no listings.
+    mutating func add(_ receipt: WireAccessReceipt) {
+        guard let (pair, kind, day) = InsiderReport.read(in: receipt), kind == .listing else {
+            return
+        }
+        if days[day] == nil {
+            // Around midnight, the events of two days alternate.
+            for earlier in days.keys.filter({ $0 + 1 < day }) { days[earlier]?.forgetCounts() }
+        }
+        days[day, default: Many(least: InsiderReport.listedMin)].add(pair, receipt.number, on: day)
+    }
+
+    mutating func forget(before day: UInt64) { days = days.filter { $0.key >= day } }
+}
+
 private struct Pair: Hashable {
     let person: Identifier
     let subject: Identifier
@@ -207,6 +256,9 @@ private struct Many {
     var found: [Pair: Set<UInt64>] = [:]
 
     init(least: Int) { self.least = least }
+
+    /// Keeps only what was found.
+    mutating func forgetCounts() { days = [:] }
 
     mutating func add(_ pair: Pair, _ receipt: UInt64, on number: UInt64) {
         let isMany = days[pair.person, default: Day()].add(

@@ -63,17 +63,14 @@ struct ReadReport: Codable {
 }
 
 extension AccessLogHandler {
-    /// Days that one report goes back: a month at most.
-    private static let reportedDays: ClosedRange<UInt64> = 1...31
-    private static let reportedDaysUsual: UInt64 = 7
     private static let reportedMax = 1_000
 
     /// How far back a report is asked to go.
     func reportedDays() throws -> UInt64 {
         let parameters = try parameters
         try parameters.requireOnly(["days"])
-        guard let text = parameters.value("days") else { return Self.reportedDaysUsual }
-        guard let days = UInt64(text), Self.reportedDays.contains(days) else {
+        guard let text = parameters.value("days") else { return ReadReview.daysUsual }
+        guard let days = UInt64(text), ReadReview.days.contains(days) else {
             throw NodeError(.badRequest, "days must be a number from 1 to 31")
         }
         return days

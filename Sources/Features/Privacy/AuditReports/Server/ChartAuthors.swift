@@ -1,0 +1,78 @@
+import CairnKit
+
+/// Finds who wrote about a patient. Of a long chart it remembers the answer, and later reads only
+/// the records that changed. Only one review may use it at a time.
+final class ChartAuthors: Sendable {
+    /// By person, the days since 1970 on which they wrote.
+    typealias Days = [Identifier: Set<UInt64>]
+
+    private struct Chart {
+        let sinceMs: UInt64
+        /// `nil` while the chart is being read, and if that failed.
+        var days: Days?
+        var changed: Set<Identifier> = []
+    }
+
+    /// A chart with fewer records is read in some milliseconds.
+    private static let longFrom = 256
+    /// Some 10 MB.
+    private static let chartsMax = 10_000
+
+    private let records: Records
+    private let charts = Mutex<[Identifier: Chart]>([:])
+
+    init(_ records: Records) {
+        self.records = records
+        records.index.observe { [weak self] in self?.note($0) }
+    }
+
+    private func note(_ changes: [FoundRecord]) {
+        charts.withLock { charts in
+            guard !charts.isEmpty else { return }
+            for found in changes where found.data.share == nil {
+                guard let subject = found.data.subject else { continue }
+                charts[subject]?.changed.insert(found.row.record)
+            }
+        }
+    }
+
+    /// Who wrote versions about a patient since a time, and perhaps before it. Nobody here wrote
+    /// copies, whose blocks a node that began with a snapshot may lack.
+    ///
+    /// - Parameter signers: the authors of the transactions that were read so far.
+    func days(about subject: Identifier, sinceMs: UInt64, signers: inout [Digest: Identifier])
+        throws -> Days
+    {
+        let known = charts.withLock { $0[subject] }.flatMap {
+            $0.days != nil && $0.sinceMs <= sinceMs ? $0 : nil
+        }
+        let fromMs = known?.sinceMs ?? sinceMs
+        if try known != nil || records.index.count(ofSubject: subject) >= Self.longFrom {
+            charts.withLock { charts in
+                if known == nil, charts.count >= Self.chartsMax { charts.removeAll() }
+                var chart = Chart(sinceMs: fromMs)
+                chart.changed = charts[subject]?.changed.subtracting(known?.changed ?? []) ?? []
+                charts[subject] = chart
+            }
+        }
+        let unread =
+            try known.map { Array($0.changed) }
+            ?? records.index.found(ofSubject: subject).filter {
+                $0.data.share == nil && UInt64(clamping: $0.row.lastUpdatedMs) >= fromMs
+            }.map(\.row.record)
+        var days = known?.days ?? [:]
+        for record in unread {
+            for (row, place) in try records.index.places(of: record) {
+                let atMs = UInt64(clamping: row.lastUpdatedMs)
+                guard atMs >= fromMs,
+                    let author = try signers[place.transaction]
+                        ?? records.reader.written(place.transaction)?.intent.author
+                else { continue }
+                signers[place.transaction] = author
+                days[author, default: []].insert(UInt64(CivilDate.dayNumber(ms: atMs)))
+            }
+        }
+        charts.withLock { $0[subject]?.days = days }
+        return days
+    }
+}
