@@ -296,6 +296,31 @@ import Threads
         #expect(try reopened.keystore.generationFile.read()?.generation.isChanging == false)
     }
 
+    /// Release 0.8.0 takes only format 1, from its file and from a primary.
+    @Test func openingAKeystoreMarksItAgainstEarlierReleases() async throws {
+        var random = SeededGenerator(announcing: #function)
+        let stage = try await ErasedStage(&random)
+        defer { stage.remove() }
+        let path = stage.vault.keystore.generationFile.path
+        var earlier = stage.vault.keystore.withGeneration { $0 }
+        earlier[7] = 1
+        let end = 16 + 2 * Generation.groups * Generation.keyBytes
+        earlier.replaceSubrange(
+            end..<end + 32, with: LedgerCore.Digest.sha256(Array(earlier[..<end])).bytes)
+        func formats() throws -> [UInt8] {
+            let bytes = [UInt8](try Data(contentsOf: URL(filePath: path)))
+            return [bytes[7], bytes[GenerationFile.halfBytes + 7]]
+        }
+        try stage.vault.keystore.mirror(generation: earlier)
+        #expect(try formats() == [2, 2])
+        stage.vault.close()
+        try Data(earlier + earlier).write(to: URL(filePath: path))
+        let reopened = try stage.fixture.open()
+        defer { reopened.close() }
+        #expect(try formats() == [2, 2])
+        for version in stage.versions { try await reopened.expect(version) }
+    }
+
     @Test func withoutItsGenerationAKeystoreIsRefused() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)

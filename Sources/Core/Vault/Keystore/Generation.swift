@@ -103,8 +103,11 @@ struct Generation: Hashable, Sendable {
     }
 }
 
-/// `PATH.generation`, two halves that are written over in turn: magic `CAIRNKG`, format 1 (8 bytes
+/// `PATH.generation`, two halves that are written over in turn: magic `CAIRNKG`, format 2 (8 bytes
 /// together), sequence (8), keys, next keys, SHA-256 of all before it, zeros up to a page.
+///
+/// Format 1 has the same layout. Releases up to 0.8.0 read no other, so they refuse a keystore or a
+/// primary with format 2, whose rows they would misread.
 ///
 /// Contract:
 /// - A crash within `write` leaves the generation before or the new one.
@@ -117,19 +120,19 @@ struct GenerationFile {
     /// Whole pages, so that the halves share none.
     static let halfBytes = 20_480
 
-    /// The newest valid generation, and whether both halves hold it; `nil` if there is none.
+    /// The newest valid generation, and whether both halves hold it as `write` leaves it; `nil` if
+    /// there is none.
     func read() throws(VaultError) -> (generation: Generation, isAlone: Bool)? {
         guard let file = try Posix.openIfPresent(path, O_RDONLY) else { return nil }
         guard try file.size() == 2 * Self.halfBytes else { return nil }
-        var halves: [Generation?] = []
+        var halves: [[UInt8]] = []
         for half in 0..<2 {
-            let bytes = try file.read(at: half * Self.halfBytes, count: Self.halfBytes)
-            halves.append(Generation(bytes))
+            halves.append(try file.read(at: half * Self.halfBytes, count: Self.halfBytes))
         }
-        guard let newest = halves.compactMap({ $0 }).max(by: { $0.sequence < $1.sequence }) else {
-            return nil
-        }
-        return (newest, halves[0] == halves[1])
+        let valid = halves.compactMap { Generation($0) }
+        guard let newest = valid.max(by: { $0.sequence < $1.sequence }) else { return nil }
+        let expected = newest.half(Self.halfBytes)
+        return (newest, halves.allSatisfy { $0 == expected })
     }
 
     /// Makes the file, with the same generation in both halves.
@@ -156,10 +159,13 @@ struct GenerationFile {
 }
 
 extension Generation {
-    private static let magic = Array("CAIRNKG".utf8) + [1]
+    private static let magic = Array("CAIRNKG".utf8)
+    private static let formats: ClosedRange<UInt8> = 1...2
 
     func half(_ size: Int) -> [UInt8] {
-        var bytes = Self.magic
+        // During the migration to group keys, an earlier release would replace a file that it
+        // cannot read, instead of refusing it.
+        var bytes = Self.magic + [isBeginning ? Self.formats.lowerBound : Self.formats.upperBound]
         bytes.append(bigEndian: sequence)
         bytes += keys + next
         bytes += Digest.sha256(bytes).bytes
@@ -168,7 +174,7 @@ extension Generation {
 
     init?(_ bytes: [UInt8]) {
         let end = 16 + 2 * Self.groups * Self.keyBytes
-        guard bytes.starts(with: Self.magic),
+        guard bytes.starts(with: Self.magic), Self.formats.contains(bytes[Self.magic.count]),
             Digest.sha256(Array(bytes[..<end])).bytes == Array(bytes[end..<end + Digest.size])
         else { return nil }
         let middle = 16 + Self.groups * Self.keyBytes
