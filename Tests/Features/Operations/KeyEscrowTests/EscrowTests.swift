@@ -26,6 +26,26 @@ struct EscrowTests {
         ).runEscrowed()
     }
 
+    /// The holders' log still has the rows from before an erasure, but their keys open none.
+    private func expectNoKey(
+        of locator: Identifier, in keys: String, _ passphrase: String, _ earlierBytes: UInt64
+    ) throws {
+        let directory = DataDirectory(keys + ".opened")
+        let (sealed, file) = try KeysBackup.read(keys)
+        try Restore(from: directory.path, keys: keys, to: directory, features: [])
+            .restoreKeys(sealed, file, passphrase, to: directory)
+        let root = try NodeKeys.read(directory.nodeKeys).storageRoot
+        let keystore = try Keystore(
+            path: directory.keyrings, keys: StorageKeys(root: root, earlier: []))
+        defer { keystore.close() }
+        let whole = try #require(try KeyRowLog.Reference.read(keys, passphrase: passphrase))
+        let length = withUnsafeBytes(of: earlierBytes.bigEndian) { [UInt8]($0) }
+        try KeyRowLog.Reference(Array(whole.bytes.dropLast(length.count)) + length, in: keys)
+            .replay(KeyRowLog.path(beside: keys), into: keystore.store)
+        #expect(try keystore.keeps(locator))
+        #expect(throws: VaultError.self) { try keystore.slot(locator) }
+    }
+
     @Test func twoOfThreeHoldersRecoverAllButErasedRecords() async throws {
         let stage = try await EscrowStage()
         let kept = try await stage.patient("Kept")
@@ -34,7 +54,13 @@ struct EscrowTests {
         let copy = stage.nodes.folder.path + "/copy"
         try await backup(stage, to: copy)
         let before = try #require(try stage.files.state())
+        let locator = try stage.owner.records.row(named: "Patient/\(erased)", type: nil).locator
+        let log = try #require(try stage.deposits(0).first { $0.hasSuffix(".rows") })
+        let escrow = stage.holder(0).configuration.directory.escrow
+        let held = "\(escrow)/\(stage.owner.identity.member)"
+        let earlierBytes = try FileStream(reading: "\(held)/\(log)").size
         try await stage.erase(erased)
+        #expect(try stage.files.hasEndedOlder())
         try await TwoNodes.eventually("all have the newer keys") {
             try stage.files.state()?.settled == 3
         }
@@ -66,6 +92,7 @@ struct EscrowTests {
         try await recovery.fetch(found, to: keys) { holder, request in
             try stage.holder(Int(holder) ?? 1).escrowHoldings.piece(request)
         }
+        try expectNoKey(of: locator, in: keys, KeysBackup.passphrase(found.secret), earlierBytes)
         let directory = DataDirectory(stage.nodes.folder.path + "/restored")
         _ = try await recovery.restore(
             found, from: copy, keys: keys, to: directory, features: Installation.current)
@@ -151,6 +178,15 @@ struct EscrowTests {
         #expect(try stage.files.state()?.settled == 2)
         #expect(try stage.deposits(1) == first)
         #expect(try stage.deposits(0) != first)
+        var recovery = EscrowRecovery(
+            plan: try #require(try stage.files.plan()),
+            network: stage.owner.identity.genesis.digest, key: try .generate())
+        for index in 0..<2 {
+            try await stage.release(index, to: recovery.keyName)
+            _ = try recovery.take(stage.ask(index, recovery.request), from: "\(index)")
+        }
+        #expect(try recovery.found() == nil)
+        #expect(recovery.outdated.map { $0.holder } == ["1"])
         stage.goesAway(nil)
         try await TwoNodes.eventually("the third has it, too") {
             try stage.files.state()?.settled == 3

@@ -106,6 +106,12 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
             }
             for url in recovery.withoutKeys { tell("\(url) has no keys of this member") }
             for url in recovery.altered { tell("\(url) returned an altered share") }
+            for (url, createdMs) in recovery.outdated {
+                tell(
+                    "\(url) has only an older share, from "
+                        + "\(Instant.format(Int64(clamping: createdMs))), which does not combine "
+                        + "with newer ones; recovery may need another holder's share")
+            }
             if let found = try recovery.found() { return found }
             try await Task.sleep(for: .milliseconds(EscrowRecoverCommand.pauseMs))
         }

@@ -133,6 +133,17 @@ package struct EscrowRecovery: Sendable {
         }.map(\.key).sorted()
     }
 
+    /// Holders that lack the newest deposit that anybody has released, as after they were offline,
+    /// each with the time of its own newest. Shares of different deposits do not combine.
+    package var outdated: [(holder: String, createdMs: UInt64)] {
+        let times = offers.compactMapValues { offers in
+            offers.filter { $0.part != nil }.map(\.deposit.createdMs).max()
+        }
+        let newest = times.values.max() ?? 0
+        return times.filter { $0.value < newest }.sorted { $0.key < $1.key }
+            .map { (holder: $0.key, createdMs: $0.value) }
+    }
+
     /// The newest keys for which enough parts are here; `nil` while there are none.
     package func found() throws -> Found? {
         var groups: [Digest: [(holder: String, offer: Offer)]] = [:]
