@@ -142,13 +142,14 @@ package struct ErasureResolver: Sendable {
     }
 
     /// A patient's records written after a block, if the erasure covers all older ones. If an older
-    /// one is left out, the erasure is taken to be partial on purpose.
+    /// one is left out, the erasure is taken to be partial on purpose. Private records do not
+    /// count, because the node removes them with their patient.
     private func newcomers(
         about patient: VersionRow, besides going: Set<Identifier>, since height: UInt64
     ) throws -> [VersionRow] {
         guard let subject = try index.subject(of: patient.record) else { return [] }
         let left = try index.records(ofSubject: subject).filter { row in
-            guard try isOwn(row), !going.contains(row.record) else { return false }
+            guard try isOwn(row), !row.isPrivate, !going.contains(row.record) else { return false }
             return try state.erasure(of: row.record) == nil && !state.isOnlyPending(row.record)
                 && state.recordGuard(row.record).asked.isEmpty
         }

@@ -2,6 +2,7 @@ import CairnKit
 import TestSupport
 import Testing
 
+@testable import FeatureKit
 @testable import NodeTestSupport
 
 /// Erasure under the default settings.
@@ -48,6 +49,28 @@ import Testing
                 let isErased = try clinic.node.engine.state.erasure(of: record) != nil
                 #expect(isErased == isAllowed, "\(seeded): \(ground), \(days) days, \(approver)")
             }
+            try await eraseWithDraft(at: clinic, by: officers)
         }
+    }
+
+    /// A draft that the request does not name needs no request of its own, and goes too.
+    private func eraseWithDraft(at clinic: TestMember, by officers: [TestPerson]) async throws {
+        let records = clinic.node.records
+        let patient = try await clinic.put("Patient", "ben")
+        let request = ErasureContractCommand.request(
+            records: [patient], ground: "unlawful", reason: nil)
+        let id = try await officers[0].stamp("erasure", request.bytes)
+        let draft = NodeRecords.id(from: .random())
+        _ = try await PrivateRecordWriter(records).write(
+            draft, after: nil, keys: ["draft"], sources: [patient], data: "text",
+            subject: try records.index.subject(of: patient), sensitivity: .none)
+        let scope = try await officers[1].get("/api/v1/erasures/scope?subject=ben&ground=unlawful")
+        #expect(try scope.json.items("records").map { $0.at("request") } == ["\(id)"])
+        let approval = ErasureContractCommand.decide(id, approved: true, reason: "checked")
+        _ = try await officers[1].stamp("erasure", approval.bytes)
+        _ = try await TestNetwork.value("the patient is erased") { () -> Bool? in
+            try records.state.erasure(id)?.standing == .done ? true : nil
+        }
+        #expect(try records.state.erasure(of: draft) != nil)
     }
 }

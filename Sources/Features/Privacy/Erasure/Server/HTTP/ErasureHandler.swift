@@ -40,7 +40,7 @@ struct ErasureHandler: RouteHandler {
         let parameters = try parameters
         // The scope omits writes that the ledger lacks, so none may be on its way there.
         if parameters.value("ground") != nil { try await node.outbox.requireSent() }
-        let rows = try await reader.lookup.personalErasureScope(
+        var rows = try await reader.lookup.personalErasureScope(
             try handlers.erasureTarget(parameters))
         var requests: [Identifier: Digest] = [:]
         var delayDays: Int?
@@ -48,6 +48,8 @@ struct ErasureHandler: RouteHandler {
             try await ErasureRules(records).requireErasable(rows, ground: ground)
             requests = try waitingRequests(within: rows, ground: ground)
             if requests.isEmpty, secondSigner.delayDays > 0 { delayDays = secondSigner.delayDays }
+            // A request may lack private records, such as drafts, which the node then removes.
+            if !requests.isEmpty { rows.removeAll { $0.isPrivate && requests[$0.record] == nil } }
         }
         return ErasureScope(
             records: rows.map {

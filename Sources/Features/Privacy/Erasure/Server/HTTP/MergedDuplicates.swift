@@ -29,6 +29,7 @@ struct MergedDuplicates {
         for patient in asked where patient.type == "Patient" {
             guard try !access.linkedPatients(of: patient.record).isEmpty else { continue }
             let whole = try await reader.lookup.erasureScope(.subject(patient.fhirID))
+                .filter { !$0.isPrivate }
             if try !whole.contains(where: isUnclaimed) { survivors.append(patient) }
         }
         var found: Set<VersionRow> = []
