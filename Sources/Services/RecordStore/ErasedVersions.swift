@@ -34,4 +34,20 @@ extension Indexer {
         }
         return living
     }
+
+    /// The reservations to take for an id or for criteria.
+    ///
+    /// A restored ledger may lack the erasure that released them. The write then takes derived
+    /// ones, which concurrent writes of the same id also compete for.
+    func reservations(for text: String, _ ids: (String) -> [Digest]) throws -> [Digest] {
+        let own = ids(text)
+        guard !erasedSinceBackup.isEmpty else { return own }
+        for id in own {
+            guard let held = try state.claim(id, of: member, nowMs: 0),
+                let holder = Identifier(held.record), erasedSinceBackup.contains(holder)
+            else { continue }
+            return try reservations(for: "\(text)&\(holder)", ids)
+        }
+        return own
+    }
 }

@@ -56,15 +56,24 @@ package struct ReceiptFolder: Sendable {
     }
 
     private var restored: String { path + "/restored" }
+    private var restoredRecords: String { path + "/restored-records" }
 
-    /// Saves the locators erased after the restored backup, whose ledger lacks those erasures.
-    package func keepRestored(_ locators: Set<Identifier>) throws {
-        try FileSystem.writePrivate(locators.sorted().flatMap(\.bytes), to: restored)
+    /// Adds to what was erased after the restored backup, whose ledger lacks those erasures.
+    package func keepRestored(locators: Set<Identifier>, records: Set<Identifier>) throws {
+        for (file, added) in [(restored, locators), (restoredRecords, records)] {
+            let all = try added.union(identifiers(in: file))
+            try FileSystem.writePrivate(all.sorted().flatMap(\.bytes), to: file)
+        }
     }
 
-    /// What `keepRestored` noted.
-    package func readRestored() throws -> Set<Identifier> {
-        let bytes = try content(of: restored) ?? []
+    /// The locators that `keepRestored` noted.
+    package func readRestored() throws -> Set<Identifier> { try identifiers(in: restored) }
+
+    /// The records that `keepRestored` noted.
+    func readRestoredRecords() throws -> Set<Identifier> { try identifiers(in: restoredRecords) }
+
+    private func identifiers(in file: String) throws -> Set<Identifier> {
+        let bytes = try content(of: file) ?? []
         return Set(
             stride(from: 0, to: bytes.count, by: Identifier.size).compactMap {
                 Identifier(bytes[$0..<min($0 + Identifier.size, bytes.count)])

@@ -54,7 +54,6 @@ extension ErasureFeature: BackupParticipant {
         throws
     {
         guard let backup else { return }
-        try ErasedSince(backup).replay(in: draft, of: node)
         // The backup may be needed again.
         try BackupPlaces(draft).note(backup)
     }

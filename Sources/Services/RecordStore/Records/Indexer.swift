@@ -11,10 +11,12 @@ package import Vault
 package final class Indexer: Sendable {
     package let index: RecordIndex
     package let vault: Vault
-    private let member: Identifier
+    let member: Identifier
     let state: LedgerState
     let expected = Mutex<[Identifier: IndexedVersion]>([:])
     package let erased = Mutex(ErasedVersions())
+    /// Records erased after the backup from which this node was restored.
+    let erasedSinceBackup: Set<Identifier>
     package let changes = PatientChanges()
     package let grown = GrownLabels()
     /// Set where the member has several nodes.
@@ -29,7 +31,9 @@ package final class Indexer: Sendable {
         self.vault = vault
         member = identity.member
         self.state = state
-        let restored = try ReceiptFolder(path: directory.erasures).readRestored()
+        let receipts = ReceiptFolder(path: directory.erasures)
+        erasedSinceBackup = try receipts.readRestoredRecords()
+        let restored = try receipts.readRestored()
         erased.withLock { $0.restored = restored }
     }
 

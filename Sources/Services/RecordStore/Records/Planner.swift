@@ -11,6 +11,7 @@ import struct LedgerCore.Digest
 /// contracts remain authoritative.
 package struct Planner {
     let index: RecordIndex
+    let indexer: Indexer
     let state: LedgerState
     let reservationKeys: ReservationKeys
     let request: WriteRequest
@@ -52,7 +53,12 @@ package struct Planner {
         let isNamed = query.criteria.count == 1 && query.criteria.allSatisfy(\.isIdentifier)
         let known = request.reader?.scope ?? RecordIndex.everything
         let scope = isNamed ? RecordIndex.everything : known
-        var claims = reservationKeys.condition(type: type, criteria: criteria)
+        func reservations(_ text: String) throws -> [Digest] {
+            try indexer.reservations(for: text) {
+                reservationKeys.condition(type: type, criteria: $0)
+            }
+        }
+        var claims = try reservations(criteria)
         var passed: [VersionRow] = []
         // A reservation whose record is not indexed yet belongs to a block being published.
         while let holder = try holder(of: claims), let row = try index.current(record: holder) {
@@ -71,8 +77,7 @@ package struct Planner {
             // The holder is hidden from the author, or does not match. Take a derived reservation:
             // without one, two equal creates would reveal the hidden record.
             passed.append(row)
-            let next = "\(criteria)&\(holder)"
-            claims = passed.count < 16 ? reservationKeys.condition(type: type, criteria: next) : []
+            claims = passed.count < 16 ? try reservations("\(criteria)&\(holder)") : []
         }
         target.claims = claims.map { ($0, .condition) }
         target.held = claims.map { .init(id: $0, criteria: criteria) }
@@ -132,8 +137,11 @@ package struct Planner {
                 lastUpdatedMs: max(Int64(clamping: nowMs), current.lastUpdatedMs + 1))
         }
         // An erased record's id must not be reused.
-        if let record = Identifier(hex: id), let erasure = try state.erasure(of: record) {
-            throw NodeError(erased: erasure)
+        if let record = Identifier(hex: id) {
+            if let erasure = try state.erasure(of: record) { throw NodeError(erased: erasure) }
+            if indexer.erasedSinceBackup.contains(record) {
+                throw LedgerProblem.error("record-erased")
+            }
         }
         guard request.stamp?.follows == nil else {
             throw NodeError(
@@ -143,7 +151,8 @@ package struct Planner {
         var target = Target(
             record: record, previous: 0, type: type, fhirID: id, position: position,
             lastUpdatedMs: Int64(clamping: nowMs))
-        target.claims = reservationKeys.name(type: type, id: id).map { ($0, .name) }
+        let names = try indexer.reservations(for: id) { reservationKeys.name(type: type, id: $0) }
+        target.claims = names.map { ($0, .name) }
         return target
     }
 

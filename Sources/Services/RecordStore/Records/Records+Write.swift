@@ -133,8 +133,8 @@ extension Records {
         let isStamped = isCommitted || request.stamp != nil || request.caller.tier == .ownKey
         let patients = KnownPatients(committer.indexer)
         return Planner(
-            index: index, state: state, reservationKeys: reservationKeys, request: request,
-            nowMs: writeTimeMs,
+            index: index, indexer: committer.indexer, state: state,
+            reservationKeys: reservationKeys, request: request, nowMs: writeTimeMs,
             leastTier: isStamped ? 0 : try state.accessPolicy(of: request.caller.member).writeTier,
             byElements: try request.stamp?.byElements ?? (!isCommitted && state.takesElements()),
             patient: { try patients.patient(named: $0) },

@@ -109,7 +109,7 @@ extension UploadService {
             let commitment = try RecordsCommand.writes(earlier.intent.command).first?.commitment
         else { return try await seal(&draft, request) }
         let sidecar = try Sidecar(bytes: try await records.vault.openSidecar(draft.upload.locator))
-        let write = write(draft, sidecar, draft.upload.sealed(commitment))
+        let write = try write(draft, sidecar, draft.upload.sealed(commitment))
         guard try isOver(earlier) else {
             // A crash may have come before the version was tied to this intent.
             try await draft.upload.finish(naming: try committer.naming(earlier))
@@ -143,7 +143,7 @@ extension UploadService {
         sidecar.lastUpdatedMs = max(sidecar.lastUpdatedMs, Int64(clamping: records.writeTimeMs))
         let sealed = try await draft.upload.seal(sidecar: sidecar.bytes)
         do {
-            let write = write(draft, sidecar, sealed)
+            let write = try write(draft, sidecar, sealed)
             return (write, try await finish(&draft, as: write, request))
         } catch {
             await draft.upload.revert()
@@ -166,14 +166,16 @@ extension UploadService {
 
     private func write(
         _ draft: UploadDraft, _ sidecar: Sidecar, _ sealed: SealedVersion
-    ) -> PlannedWrite {
+    ) throws -> PlannedWrite {
         var write = PlannedWrite(
             record: sidecar.record, previous: sidecar.version - 1, content: [],
             secret: draft.upload.secret, commitment: sealed.commitment, sidecar: sidecar,
             locator: sealed.locator)
         if write.previous == 0, sidecar.fhirID != sidecar.record.description {
-            write.claims = records.reservationKeys.name(type: sidecar.type, id: sidecar.fhirID)
-                .map { ($0, .name) }
+            let names = try records.committer.indexer.reservations(for: sidecar.fhirID) {
+                records.reservationKeys.name(type: sidecar.type, id: $0)
+            }
+            write.claims = names.map { ($0, .name) }
         }
         write.uploaded = sealed
         return write

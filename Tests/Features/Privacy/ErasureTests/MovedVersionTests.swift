@@ -1,8 +1,7 @@
-import ClientKit
-import FeatureKit
-import LedgerCore
+import Backup
+import CairnKit
 @testable import NodeTestSupport
-import RecordStore
+import TestSupport
 import Testing
 
 @Suite(.features) struct MovedVersionTests {
@@ -36,10 +35,46 @@ import Testing
                 try await officer.wait("/erasures/\(id)", for: "Download the certificate")
                 return try await officer.page("/api/v1/erasures/\(id)/outcome")
             }
+            let folder = try TestFolder()
+            _ = try await BackupWriter(
+                of: hospital.directory, to: folder.path + "/backup", keys: folder.path + "/keys",
+                features: Installation.current, clock: { TestNode.clock() }
+            ).run(passphrase: "long", cost: .minimum)
             #expect(try await outcome(ofErasing: "ada").contains("versions of 2 moved records"))
             let second = try await outcome(ofErasing: "cy")
             #expect(!second.contains("earlier versions"))
             #expect(second.contains("cairn erase \(joint.record)"))
+            try await expectAdaStaysErased(restoring: folder)
         }
+    }
+
+    /// Both the data and the keys are older than her erasure.
+    private func expectAdaStaysErased(restoring folder: TestFolder) async throws {
+        defer { withExtendedLifetime(folder) {} }
+        let directory = DataDirectory(folder.path + "/restored")
+        _ = try await Restore(
+            from: folder.path + "/backup", keys: folder.path + "/keys", to: directory,
+            features: Installation.current
+        ).run(passphrase: "long")
+        let restored = try await TestNode(directory.path)
+        let records = restored.node.records
+        func withheldVersions() async throws -> [UInt32] {
+            let found = try #require(try records.index.found(type: "Condition", fhirID: "plain"))
+            var withheld = [UInt32]()
+            for row in try records.index.history(record: found.row.record) {
+                let stored = try await records.open(row, for: .rule)
+                guard try records.showsErasedPatient(stored, of: found) else { continue }
+                withheld.append(row.version)
+            }
+            return withheld
+        }
+        #expect(try await withheldVersions() == [1])
+        // Her id is free again, for somebody who inherits nothing of hers.
+        let body = Array(#"{"resourceType":"Patient","id":"ada"}"#.utf8)
+        let made = try await records.update(
+            type: "Patient", id: "ada", body: body, restored.request())
+        #expect(made.effect == .created)
+        #expect(try await withheldVersions() == [1])
+        try await restored.stop()
     }
 }

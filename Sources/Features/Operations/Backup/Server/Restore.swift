@@ -1,4 +1,5 @@
 package import CairnKit
+import Erasure
 
 /// Creates a node's data directory from a periodic backup and its keys, atomically.
 package struct Restore: Sendable {
@@ -70,6 +71,7 @@ package struct Restore: Sendable {
                 ).run(manifest, mode)
             }
         } catch let damage as BackupDamage { throw source.damaged(damage.description) }
+        try await ErasedSince(source.path).replay(in: draft.directory)
         try draft.finish(
             RestorePoint(timeMs: manifest.createdMs), from: source.path,
             features.all((any BackupParticipant.Type).self), mode)

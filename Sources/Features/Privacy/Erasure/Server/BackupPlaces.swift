@@ -1,5 +1,5 @@
 package import CairnKit
-package import FoundationEssentials
+import FoundationEssentials
 import Glibc
 
 /// `DIR/backups`: the paths of this node's backups, one per line. Erasures are recorded in each
@@ -74,65 +74,5 @@ package struct BackupPlaces {
             }
         }
         return hasToldAll
-    }
-}
-
-/// `TARGET/erased`: the erasures since a backup was made, as receipts or certificates of the
-/// backed-up node.
-package struct ErasedSince {
-    /// Where the receipts are.
-    package let folder: String
-
-    package init(_ target: String) { folder = target + "/erased" }
-
-    /// Destroys the keys of erased records in a data directory that is being restored, and records
-    /// for its node that those versions are gone.
-    ///
-    /// - Parameter node: the id of the node that is being restored.
-    package func replay(in draft: DataDirectory, of node: Data) throws {
-        if FileSystem.isAbsent(folder) { return }
-        let keys = try NodeKeys.read(draft.nodeKeys)
-        let own = try keys.signingKeys(.stamp).map { try ParsedKey($0.publicKey()) }
-        let receipts = ReceiptFolder(path: draft.erasures)
-        var locators = Set<Identifier>()
-        for name in try FileSystem.names(in: folder) {
-            for receipt in try self.receipts("\(folder)/\(name)") {
-                // Another member's receipt lists none of this node's versions.
-                guard let read = receipt.unchecked, read.node == node, let id = Digest(read.erasure)
-                else { continue }
-                guard own.contains(where: { (try? receipt.read(key: $0)) != nil }) else {
-                    throw NodeError(
-                        .conflict,
-                        "the erasure receipt \(folder)/\(name) is signed with a newer node key "
-                            + "than this key backup contains",
-                        hint: "use a newer key backup; otherwise erased records would be restored")
-                }
-                // The ledger may already reference this receipt, in blocks that the backup lacks.
-                try receipts.keep(receipt, id)
-                locators.formUnion(read.versions.compactMap { Identifier($0.locator) })
-            }
-        }
-        guard !locators.isEmpty else { return }
-        let keystore = try Keystore(
-            path: draft.keyrings,
-            keys: StorageKeys(root: keys.storageRoot, earlier: keys.earlierStorageRoots))
-        defer { keystore.close() }
-        try keystore.destroy(locators.sorted(), noting: nil) { _ in }
-        try keystore.compactAndPurge()
-        try receipts.keepRestored(locators.union(try receipts.readRestored()))
-    }
-
-    private func receipts(_ path: String) throws -> [WireSignedReceipt] {
-        let bytes = try FileSystem.read(path, limitBytes: CertificateFile.bytesMax)
-        if let certificate = try? CertificateFile.read(bytes) { return certificate.receipts }
-        let receipt = try? Wire.decode(
-            WireSignedReceipt.self, from: bytes, what: "receipt",
-            limitBytes: CertificateFile.bytesMax)
-        guard let receipt else {
-            throw NodeError(
-                .damaged, "\(path) is not a valid erasure receipt or certificate",
-                hint: "without it, erased records could be restored; use another copy of the file")
-        }
-        return [receipt]
     }
 }

@@ -150,7 +150,7 @@ struct BackupReplay {
         }
         close()
         FileSystem.removeTree(packs.path)
-        try laterErasures.replay(in: directory, of: NodeIdentity.open(directory).node.bytes.field)
+        try await laterErasures.replay(in: directory)
         FileSystem.removeTree(laterErasures.folder)
         return damaged
     }

@@ -1,0 +1,100 @@
+package import CairnKit
+import FoundationEssentials
+
+/// `TARGET/erased`: the erasures since a backup was made, as receipts or certificates of the
+/// backed-up node.
+package struct ErasedSince {
+    /// Where the receipts are.
+    package let folder: String
+
+    package init(_ target: String) { folder = target + "/erased" }
+
+    /// Destroys the keys of erased records in a data directory that is being restored, and records
+    /// for its node that those versions are gone.
+    package func replay(in draft: DataDirectory) async throws {
+        if FileSystem.isAbsent(folder) { return }
+        let node = try NodeIdentity.open(draft).node.bytes.field
+        let keys = try NodeKeys.read(draft.nodeKeys)
+        let own = try keys.signingKeys(.stamp).map { try ParsedKey($0.publicKey()) }
+        let receipts = ReceiptFolder(path: draft.erasures)
+        var versions = [WireErasedVersion]()
+        for name in try FileSystem.names(in: folder) {
+            for receipt in try self.receipts("\(folder)/\(name)") {
+                // Another member's receipt lists none of this node's versions.
+                guard let read = receipt.unchecked, read.node == node, let id = Digest(read.erasure)
+                else { continue }
+                guard own.contains(where: { (try? receipt.read(key: $0)) != nil }) else {
+                    throw NodeError(
+                        .conflict,
+                        "the erasure receipt \(folder)/\(name) is signed with a newer node key "
+                            + "than this key backup contains",
+                        hint: "use a newer key backup; otherwise erased records would be restored")
+                }
+                // The ledger may already reference this receipt, in blocks that the backup lacks.
+                try receipts.keep(receipt, id)
+                versions += read.versions
+            }
+        }
+        guard !versions.isEmpty else { return }
+        let keystore = try Keystore(
+            path: draft.keyrings,
+            keys: StorageKeys(root: keys.storageRoot, earlier: keys.earlierStorageRoots))
+        defer { keystore.close() }
+        try await forgetPatients(among: versions, keystore, draft, keys)
+        let locators = Set(versions.compactMap { Identifier($0.locator) })
+        try keystore.destroy(locators.sorted(), noting: nil) { _ in }
+        try keystore.compactAndPurge()
+        try receipts.keepRestored(
+            locators: locators, records: Set(versions.compactMap { Identifier($0.record) }))
+    }
+
+    /// Notes the erased Patients in a keystore from before their erasure, and destroys their names,
+    /// as the erasure did. Otherwise the versions that a moved record left with them are served.
+    ///
+    /// A receipt does not say which records were Patients, so this reads each first version.
+    private func forgetPatients(
+        among versions: [WireErasedVersion], _ keystore: Keystore, _ draft: DataDirectory,
+        _ keys: NodeKeys
+    ) async throws {
+        var subjects: [Identifier: Identifier] = [:]
+        for version in versions where version.version == 1 {
+            guard let locator = Identifier(version.locator),
+                let record = Identifier(version.record), !NodeRecords.contains(record)
+            else { continue }
+            subjects[locator] = (try? keystore.slot(locator))?.compartment.patient
+        }
+        guard !subjects.isEmpty else { return }
+        let vault = try VaultInspector(
+            try ProvidersFile.configuration(draft), storageRootKey: keys.storageRoot,
+            earlierRootKeys: keys.earlierStorageRoots, verify: CatalogueSigning.verify(keys))
+        var erased = Set<Identifier>()
+        var names = [String]()
+        try await vault.inspectVersions(Set(subjects.keys)) { locator, result in
+            guard let subject = subjects[locator] else { return }
+            guard let sidecar = try? Sidecar(bytes: result.get().sidecar) else {
+                // It may be the Patient. The note has no effect while the index has that Patient.
+                erased.insert(subject)
+                return
+            }
+            guard sidecar.type == "Patient", sidecar.origin == nil else { return }
+            erased.insert(subject)
+            names.append(sidecar.fhirID)
+        }
+        for subject in erased { try keystore.noteErased(subject) }
+        for name in names { try keystore.erasePatient(named: name) }
+    }
+
+    private func receipts(_ path: String) throws -> [WireSignedReceipt] {
+        let bytes = try FileSystem.read(path, limitBytes: CertificateFile.bytesMax)
+        if let certificate = try? CertificateFile.read(bytes) { return certificate.receipts }
+        let receipt = try? Wire.decode(
+            WireSignedReceipt.self, from: bytes, what: "receipt",
+            limitBytes: CertificateFile.bytesMax)
+        guard let receipt else {
+            throw NodeError(
+                .damaged, "\(path) is not a valid erasure receipt or certificate",
+                hint: "without it, erased records could be restored; use another copy of the file")
+        }
+        return [receipt]
+    }
+}
