@@ -1,3 +1,5 @@
+import CairnKit
+
 /// A dose as prescribers write it. Of a range it keeps the end that gives the most.
 struct Directions {
     /// An amount as written: 500 mg, 2 tablets, 40 mg/kg/day.
@@ -44,7 +46,27 @@ struct Directions {
         "not|never|fatal if|to? be? give|given|inject|administer? for|by|as|via? a|the? "
         + Vocabulary.routes.keys.joined(separator: "|") + "|bolus|push|undiluted bolus|push|use?"
 
-    init(_ text: Tokens) {
+    /// One check reads each dose many times, and a ward has few different ones. Only those without
+    /// an unread word are kept, so that no free text outlasts its record.
+    private static let known = Mutex<[[String]: Directions]>([:])
+    /// Some 1 MB.
+    private static let knownMax = 2_000
+
+    init(_ text: Tokens) { self = Self.read(text) }
+
+    private static func read(_ text: Tokens) -> Directions {
+        let words = text.items
+        if let directions = known.withLock({ $0[words] }) { return directions }
+        let directions = Directions(parsing: text)
+        guard directions.parts.allSatisfy(\.unread.isEmpty) else { return directions }
+        known.withLock { known in
+            if known.count >= knownMax { known.removeAll() }
+            known[words] = directions
+        }
+        return directions
+    }
+
+    private init(parsing text: Tokens) {
         var tokens = text
         // "40 mg/kg/day tds" is a day's amount, but "40 mg/kg daily tds" may be a dose.
         tokens.replace("kg|mg|g /|per day|d") { [$1[0], "/day"] }

@@ -6,6 +6,8 @@ struct WardRound: CareHandler {
     let care: CareReader
 
     private typealias Dose = (bed: String, stay: CareRecord, line: RoundLine, alerts: OrderAlerts)
+    /// What all lines of a stay say of its patient.
+    private typealias Inpatient = (id: String, name: String)
 
     func roundPage() async throws -> Response {
         try parameters.requireOnly(["page"])
@@ -67,7 +69,14 @@ struct WardRound: CareHandler {
         let (places, part) = try listPage(
             of: ranks.indices.sorted { ranks[$0] < ranks[$1] }, size: WardPages.rowsMax)
         var rows = [[Cell]]()
-        for place in places { rows.append(try await row(doses[place])) }
+        var patients = [Identifier: Inpatient]()
+        for dose in places.map({ doses[$0] }) {
+            let stay = dose.stay.stored.row.record
+            let patient =
+                if let known = patients[stay] { known } else { try await inpatient(of: dose.stay) }
+            patients[stay] = patient
+            rows.append(try row(dose, of: patient))
+        }
         let scheduled = doses.filter { $0.line.order.caveat == nil }.map(\.line.standing)
         let due = scheduled.count { $0.state == .due }
         let late = scheduled.count { $0.state == .late }
@@ -88,15 +97,25 @@ struct WardRound: CareHandler {
         }
     }
 
-    /// Audits what it shows.
-    private func row(_ dose: Dose) async throws -> [Cell] {
+    /// Audits the stay and its Patient.
+    private func inpatient(of stay: CareRecord) async throws -> Inpatient {
+        try audit(stay.stored)
+        let patient = try await care.patient(of: stay)
+        return (
+            patient?.id ?? stay.patientID ?? "", patient?.nameAndBirth ?? "Patient not available"
+        )
+    }
+
+    private func audit(_ stored: StoredVersion) throws {
+        guard let found = try records.index.found(record: stored.row.record) else { return }
+        _ = try reader.authorize(.opening, found)
+    }
+
+    /// Audits the prescription, its dispenses and its doses.
+    private func row(_ dose: Dose, of patient: Inpatient) throws -> [Cell] {
         let order = dose.line.order
-        for stored in [dose.stay.stored, order.stored] + order.dispenses.map(\.stored) {
-            _ = try reader.cited(stored.row.reference)
-        }
+        for stored in [order.stored] + order.dispenses.map(\.stored) { try audit(stored) }
         for recorded in dose.line.doses { _ = try reader.authorize(.opening, recorded.found) }
-        let patient = try await care.patient(of: dose.stay)
-        let id = patient?.id ?? dose.stay.patientID ?? ""
         let hasAlert = try dose.alerts.hasAlert(order.stored.row.record, for: reader)
         let timing: (status: String, detail: String?) =
             switch order.wait {
@@ -106,7 +125,7 @@ struct WardRound: CareHandler {
             }
         return [
             .text(dose.bed),
-            .link(patient?.nameAndBirth ?? "Patient not available", "/patients/\(id)"),
+            .link(patient.name, "/patients/\(patient.id)"),
             .content { html in
                 html.text(order.title + " ")
                 if hasAlert { html.status(localized("Severe alert"), isUrgent: true) }
@@ -124,7 +143,7 @@ struct WardRound: CareHandler {
             .text(dose.line.given.first.map { Local.minute($0.atMs) } ?? localized("Not yet")),
             .content {
                 $0.linkButton(
-                    localized("Record", context: "verb"), EntryForm.round.path(id))
+                    localized("Record", context: "verb"), EntryForm.round.path(patient.id))
             },
         ]
     }
