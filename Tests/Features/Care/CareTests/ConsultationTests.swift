@@ -70,6 +70,20 @@ import Testing
                 try await doctor.get(visit + "/summary").shows(
                     "Wheeze", escaped, "Asthma", "once a day for 7 days"))
             #expect(try await !doctor.get("/home").shows("Not signed"))
+
+            // A second tab still shows the draft.
+            var late = form.merging(["writer": "second", "note": "Longer"]) { $1 }
+            late["reviewed"] = nil
+            #expect(try await doctor.post(visit + "/draft", form: late).status == 412)
+            #expect(try await !doctor.get("/home").shows("Not signed"))
+            late = try await doctor.post(path, form: late).passingOn(late)
+            let asked = try await doctor.post(path, form: late)
+            #expect(asked.status == 422 && asked.shows("already signed", "Longer"))
+            #expect(try await doctor.find("DocumentReference").count == 1)
+            late["again"] = "yes"
+            for _ in 0..<2 { try await doctor.save(path, late) }
+            #expect(try await doctor.find("DocumentReference").count == 2)
+            #expect(try await doctor.find("MedicationRequest").count == 3)
         }
     }
 

@@ -12,7 +12,9 @@ const status = make("span", { id: "draft-state", role: "status", className: "qui
 const isUsed = (part) => [...part.querySelectorAll("input:not([type=hidden]), select, textarea")]
   .some((input) => (input.type === "checkbox" ? input.checked : input.value));
 const conflict = `conflict ${location.pathname}`;
+const keyPlace = `form-key ${form().getAttribute("action")}`;
 let [timer, saving] = [0, Promise.resolve()];
+let isRestored = false;
 
 function showRows() {
   for (const row of panel.querySelectorAll("[data-row]")) {
@@ -54,7 +56,9 @@ function save() {
     if (timer) return;
     if (answer?.ok) forget(form());
     status.className = answer?.ok ? "quiet" : "bad";
-    status.textContent = answer?.ok ? localized("Draft saved") : localized("Not saved. Keep this tab open, and reload it.");
+    status.textContent = answer?.ok ? localized("Draft saved") : answer?.status === 412
+      ? localized("Not saved: this draft was already signed. Your typing stays in this tab.")
+      : localized("Not saved. Keep this tab open, and reload it.");
   });
 }
 
@@ -83,6 +87,7 @@ for (const name of ["input", "change"]) {
   panel.addEventListener(name, ({ target }) => {
     if (target.closest(".review")) return;
     showRows();
+    if (isRestored) sessionStorage.setItem(keyPlace, form().elements["form-key"].value);
     status.textContent = "";
     timer ||= setTimeout(save, pauseMs);
   });
@@ -115,7 +120,10 @@ panel.addEventListener("replaced", prepare);
 document.addEventListener("visibilitychange", () => timer && save());
 prepare();
 restored.then((forms) => {
-  const { note } = form().elements;
+  const { note, base, "form-key": key } = form().elements;
+  // Restored typing still belongs to its draft, which another tab may have signed.
+  if (forms.includes(form()) && !base.value) key.value = sessionStorage.getItem(keyPlace) ?? key.value;
+  isRestored = true;
   // Another tab's note stays above this one's.
   if (sessionStorage.getItem(conflict) && !note.value.includes(note.defaultValue)) note.value = `${note.defaultValue}\n\n${note.value}`;
   sessionStorage.removeItem(conflict);

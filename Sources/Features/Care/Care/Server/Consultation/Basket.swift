@@ -6,14 +6,21 @@ import Terminology
 /// A consultation's entries, checked against the chart and against each other.
 ///
 /// Each prescription has its own signature, and so its own transaction. Every record carries a key
-/// of its form and row, so that signing again after a failure saves only what is missing.
+/// of its form and row, so that signing again after a failure saves only what is missing. It also
+/// carries a key of the form alone, which tells a second tab that its draft was signed.
 struct Basket {
     private static let keySystem = "urn:cairn:consultation-entry"
+    private static let formSystem = "urn:cairn:consultation"
+    private static let types = [
+        "Condition", "DocumentReference", "MedicationRequest", "ServiceRequest",
+    ]
 
     private let chart: Chart
     private let scope: CareRecord
     private let hasDied: Bool
     private let typed: FormValues
+    /// Whether it adds entries, although its form was signed with others that these may repeat.
+    private var mayRepeat = false
     /// The note and the new diagnoses.
     private var resources: [JSONView] = []
     /// Diagnoses that are on the problem list already.
@@ -55,6 +62,25 @@ struct Basket {
         else {
             throw FormError(nil, localized("Enter at least one value."))
         }
+        mayRepeat =
+            try resources.count + prescriptions.count + orders.count > 0
+            && Self.signedCount(of: typed, in: panel.scope, handler.records.index) > saved.count
+    }
+
+    /// The number of records that were signed from a form, in any tab.
+    static func signedCount(of form: FormValues, in scope: CareRecord, _ index: RecordIndex) throws
+        -> Int
+    {
+        guard let key = formKey(of: form, in: scope) else { return 0 }
+        let clause = IndexClause.token(
+            parameter: "identifier", anyOf: [.exact(system: formSystem, code: key)])
+        return try types.flatMap {
+            try index.rows(IndexQuery(type: $0, clauses: [clause], limit: .max), in: .whole)
+        }.count
+    }
+
+    private static func formKey(of form: FormValues, in scope: CareRecord) -> String? {
+        form.idempotencyKey.map { Digest.sha256(Array("\(scope.id) \($0)".utf8)).description }
     }
 
     /// The note describes the other entries, so it gets their sensitivity labels.
@@ -149,7 +175,10 @@ struct Basket {
     }
 
     private func identifier(_ prefix: String) -> [JSONObject] {
-        [.identifier(Self.keySystem, key(prefix))]
+        let form = Self.formKey(of: typed, in: scope).map {
+            JSONObject.identifier(Self.formSystem, $0)
+        }
+        return [JSONObject.identifier(Self.keySystem, key(prefix)), form].compactMap(\.self)
     }
 
     private func elements(_ prefix: String) -> JSONObject {
@@ -185,6 +214,11 @@ struct Basket {
                 Field(
                     "confirmed", localized("\(chart.patient.name) has died. Check the patient."),
                     .checkbox, isRequired: true))
+        }
+        if mayRepeat {
+            let label = localized(
+                "This draft was already signed. Check the chart. Save these entries as well.")
+            fields.append(Field("again", label, .checkbox, isRequired: true))
         }
         guard mayClose else { return fields }
         // Prescribing during a colleague's visit must not end it unnoticed.

@@ -110,7 +110,7 @@ struct ConsultationPanel {
             values.values.filter { names.contains($0.key) && !$0.key.hasSuffix(".terms") })
     }
 
-    /// An empty form discards the draft.
+    /// An empty form discards the draft. One that was signed does not become a draft again.
     func saveDraft(_ values: FormValues) async throws -> Response {
         let draft = ConsultationDraft(
             author: handler.caller.person, patient: chart.patient.stored.row.record,
@@ -120,6 +120,13 @@ struct ConsultationPanel {
             try await discardDraft(knownTo: values)
         } else {
             try await handler.service.drafts.update(draftName) { stored in
+                if stored?.values["form-key"] != draft.values["form-key"],
+                    try Basket.signedCount(of: values, in: scope, handler.records.index) > 0
+                {
+                    throw NodeError(
+                        .preconditionFailed, "this draft was already signed",
+                        hint: "check the chart before you sign anything more")
+                }
                 guard let stored else { return draft }
                 if stored.version == draft.version {
                     return stored.isKnown(to: values) ? nil : draft
