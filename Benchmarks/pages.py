@@ -35,6 +35,7 @@ SEARCHES = [
     "/fhir/DocumentReference/$docref?patient={id}", "/fhir/AuditEvent?patient={id}&_count=10",
     "/fhir/Encounter?status=in-progress&_include=Encounter:subject", "/fhir/ServiceRequest?status=active",
     f"/fhir/Appointment?date={date.today()}", "/fhir/Observation?_sort=-_lastUpdated&_count=10",
+    "/patients/{id}/timeline?part=newest",
     f"/patients/{{id}}/records/Observation/{USUAL}-sign-0", f"/api/v1/proofs/Observation/{USUAL}-sign-0",
     "/api/v1/erasures/scope?subject={id}", "/api/v1/consents?subject={id}", "/directory/Practitioner"]
 COMMANDS = [

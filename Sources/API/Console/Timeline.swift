@@ -57,7 +57,7 @@ struct Timeline {
 
     /// Records of one type that are drawn; the newest where there are more.
     static let recordsPerTypeMax = 20_000
-    /// Records that the page draws before it asks for all: a few screens of its list.
+    /// Records that the page draws until its reader asks for all: a few screens of its list.
     static let newestMax = 200
 
     fileprivate struct Series: Hashable, Sendable {

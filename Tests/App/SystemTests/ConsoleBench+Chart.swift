@@ -44,6 +44,8 @@ extension ConsoleBench {
             "POST", "/fhir", JSONSerialization.data(withJSONObject: bundle))
         try await browser.open(page)
         try await browser.showTimeline()
+        try await desk.see("only the newest")
+        try await browser.run("document.querySelector('.older').click()")
         try await desk.see("219 records")
         #expect(try await browser.number("document.querySelectorAll('#actions > a').length") == 3)
         try await browser.run("document.querySelector('.menu summary').click()")

@@ -16,7 +16,19 @@ const state = document.getElementById("lanes-state");
 const menu = document.querySelector(".menu");
 const page = 60;
 
+/** The types that a record's panel links to, even if it names one that is not loaded. */
+const linked = /^(Condition|DiagnosticReport|DocumentReference|Encounter|ImagingStudy|MedicationRequest|Observation|Procedure|ServiceRequest)\/[A-Za-z0-9.-]+$/;
+/** One below the lanes, and one at the end of the list. */
+const older = [state, more].map((place) => {
+  const button = Object.assign(document.createElement("button"), {
+    type: "button", className: "plain older", hidden: true, textContent: localized("Open older records"), onclick: needOlder,
+  });
+  place.after(button);
+  return button;
+});
+
 let loading;
+let loadingOlder;
 let data;
 let timeline;
 let shown = [];
@@ -96,6 +108,7 @@ function grow() {
   list.append(...shown.slice(start, start + page).map(row));
   more.hidden = list.children.length >= shown.length;
   more.textContent = localized("Older: {0} more", shown.length - list.children.length);
+  older[1].hidden = !data.hasOlder || !more.hidden;
 }
 
 async function open(ref, from) {
@@ -115,7 +128,8 @@ function close() {
 panel.closed = close;
 panel.titled = (ref) => {
   const item = /^[A-Z][A-Za-z]+\/[^/]+$/.test(ref) && data?.items.find((one) => reference(one) === ref);
-  return item ? [title(item), date(item)].join(", ") : null;
+  if (item) return [title(item), date(item)].join(", ");
+  return data?.hasOlder && linked.test(ref) ? words(ref.split("/")[0]) : null;
 };
 
 function follow() {
@@ -128,11 +142,11 @@ function pressed() {
   const length = Math.round((timeline.span[1] - timeline.span[0]) / 86_400_000);
   for (const button of document.querySelectorAll("[data-span]")) {
     const days = Number(button.dataset.span) || Math.round((timeline.whole[1] - timeline.whole[0]) / 86_400_000);
-    button.setAttribute("aria-pressed", String(Math.abs(length - days * 1.02) < days * 0.03));
+    button.setAttribute("aria-pressed", String(!data.hasOlder && Math.abs(length - days * 1.02) < days * 0.03));
   }
 }
 
-document.addEventListener("click", (event) => {
+document.addEventListener("click", async (event) => {
   if (menu && !menu.contains(event.target)) menu.open = false;
   const link = event.target.closest("a[data-record]");
   if (link && !event.ctrlKey && !event.metaKey) {
@@ -141,7 +155,10 @@ document.addEventListener("click", (event) => {
   }
   const button = event.target.closest("button");
   if (!button || !timeline) return;
-  if (button.dataset.span) timeline.days(Number(button.dataset.span) || 0);
+  if (button.dataset.span) {
+    await needOlder();
+    timeline.days(Number(button.dataset.span) || 0);
+  }
   if (button.dataset.zoom) timeline.zoom(button.dataset.zoom === "in" ? 0.5 : 2);
 });
 
@@ -176,7 +193,7 @@ document.addEventListener("keydown", (event) => {
 });
 
 addEventListener("popstate", follow);
-kind.addEventListener("change", fill);
+kind.addEventListener("change", () => { fill(); needOlder(); });
 more.addEventListener("click", grow);
 
 /** Draws the records. A second call keeps the reader's filter, zoom and place in the list. */
@@ -188,7 +205,9 @@ function show() {
     item[4] = Date.parse(`${item.day}T00:00`);
   }
   const count = data.items.length;
-  state.textContent = data.hasOlder ? localized("The newest {0} records. Opening older ones…", count) : count
+  older[0].hidden = !data.hasOlder;
+  state.className = "quiet";
+  state.textContent = data.hasOlder ? localized("These are only the newest {0} records.", count) : count
     ? `${localizedPlural("{0} record", "{0} records", count)}. ${localized("Drag to move, + and − to zoom. Bands show reference ranges, or typical adult ranges if a record has none.")}`
     : localized("Nothing is recorded yet. New records for this patient will appear here.");
   const counts = new Map();
@@ -201,7 +220,7 @@ function show() {
   // A new element, without the first drawing's listeners.
   const lanes = document.getElementById("lanes").cloneNode();
   document.getElementById("lanes").replaceWith(lanes);
-  lanes.ariaBusy = data.hasOlder || null;
+  lanes.ariaBusy = null;
   if (!count) return;
   const span = String(timeline?.span) !== String(timeline?.whole) && timeline.span;
   timeline = new Timeline(lanes, data, { open: (item) => open(reference(item)), describe });
@@ -218,29 +237,27 @@ function show() {
   }
 }
 
-async function load(onFirstPart) {
-  const read = async (query) => (await ask(`/patients/${patient}/timeline${query}`)).json();
+async function load(query) {
   try {
-    data = await read("?part=newest");
-    // The node reads the rest while the browser draws the newest.
-    const all = data.hasOlder && read("");
+    data = await (await ask(`/patients/${patient}/timeline${query}`)).json();
     show();
-    onFirstPart();
-    if (all) {
-      data = await all;
-      show();
-    }
-    performance.mark("complete");
+    if (!data.hasOlder) performance.mark("complete");
   } catch (error) {
     state.textContent = `${data ? localized("Older records cannot be shown.") : localized("The records cannot be shown.")} ${error.message}`;
     state.className = "bad";
-    onFirstPart();
   }
 }
 
-/** Reading every record is slow and fills the access log, so it waits until somebody looks. */
+/** Reading records fills the access log, so it waits until somebody looks. */
 function needRecords() {
-  return (loading ??= new Promise(load));
+  return (loading ??= load("?part=newest"));
+}
+
+/** Reading a whole chart is slow, so it waits until somebody asks for more than the newest. */
+function needOlder() {
+  if (!data?.hasOlder) return;
+  state.textContent = localized("The newest {0} records. Opening older ones…", data.items.length);
+  return (loadingOlder ??= load("").then(() => { loadingOlder = null; }));
 }
 
 const view = document.getElementById("view-timeline");
