@@ -41,6 +41,15 @@ extension FoundRecord {
     package func mayMatch(_ clauses: [IndexClause]) -> Bool {
         data.entries.map { IndexClause.all(clauses).holds(for: $0) } ?? true
     }
+
+    /// For `WorklistRule.follows`: false only for an update of a Patient that leaves the entries of
+    /// these search parameters as they were.
+    package func mayChange(_ parameters: Set<String>) -> Bool {
+        guard let formerEntries, let entries = data.entries else { return true }
+        return Set(formerEntries).symmetricDifference(entries).contains {
+            parameters.contains($0.parameter)
+        }
+    }
 }
 
 extension WorklistRule {

@@ -6,6 +6,8 @@ package import SearchIndex
 package struct FoundRecord: Sendable {
     package let row: VersionRow
     package let data: AccessedData
+    /// In a report of an updated Patient, the index entries that the update replaced.
+    package internal(set) var formerEntries: [SearchEntry]?
 
     package init(row: VersionRow, data: AccessedData) {
         self.row = row
@@ -20,6 +22,23 @@ extension RecordIndex {
     /// A record by its type and FHIR id, also a deleted one.
     package func found(type: String, fhirID: String) throws -> FoundRecord? {
         try ask { try $0.resource(type: type, fhirId: fhirID) }.map(found)
+    }
+
+    /// A patient's own records that were written last, as `Index.lastWritten` gives them.
+    package func lastWritten(about subject: Identifier, sinceMs: Int64, limit: Int) throws
+        -> [FoundRecord]
+    {
+        guard reindexing.state.upgrade == nil else {
+            // An earlier release made no entries for revisions.
+            let all = try found(ofSubject: subject)
+                .filter { $0.row.lastUpdatedMs >= sinceMs && $0.data.share == nil }
+            return Array(all.sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }.prefix(limit))
+        }
+        return try ask { index in
+            try index.lastWritten(about: subject, sinceMs: sinceMs, limit: limit) {
+                try found($0).data.share == nil
+            }
+        }.map(found)
     }
 
     /// A record by its ledger id, also a deleted one.

@@ -108,6 +108,9 @@ package struct IndexedVersion: Sendable {
             all += SeriesMark.entries(
                 of: served, all, subject: subject, timeMs: timeMs,
                 record: sidecar.record.description, isFirstVersion: sidecar.version == 1)
+            if sidecar.version > 1 {
+                all.append(.revision(subject: subject, atMs: row.lastUpdatedMs))
+            }
             // A copy's references use another member's ids.
             if sidecar.origin == nil { all += SupportingMark.entries(of: served, subject: subject) }
         }

@@ -115,12 +115,18 @@ extension RecordIndex {
                 }
             }
             try store(next)
+            let replaced = try versions.map(\.row).map { row -> [SearchEntry]? in
+                guard row.type == "Patient", row.version > 1 else { return nil }
+                return try ask { try $0.entries(row.record) }
+            }
             try ask { try apply($0, rows) }
             notify(
-                versions.map { version in
+                zip(versions, replaced).map { version, formerEntries in
                     var data = version.access
                     data.entries = version.entries
-                    return FoundRecord(row: version.row, data: data)
+                    var change = FoundRecord(row: version.row, data: data)
+                    change.formerEntries = formerEntries
+                    return change
                 })
             if rows.contains(where: {
                 $0.type == ReplacedMark.type && ReplacedMark.isIn($0.entries)
