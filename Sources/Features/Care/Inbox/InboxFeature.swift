@@ -55,7 +55,7 @@ extension InboxFeature: NoticeKindProvider {
         [
             .read, .refused, .erased, .written, .shared, .arrived, .consent, .proposalAwaits,
             .recovery,
-            .person, .network, .accountLinked,
+            .person, .network, .accountLinked, .more,
         ] + GuardianAct.allCases.map(Notice.Kind.guardian)
     /// The kinds that a stored event about a patient can have.
     static let aboutPatients = noticeKinds + BreakGlassFeature.noticeKinds

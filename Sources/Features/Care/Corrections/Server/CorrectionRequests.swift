@@ -10,8 +10,6 @@ final class CorrectionRequests: Sendable {
     private static let personSystem = "urn:cairn:correction-requester"
     /// The limit on one person's open requests, so that nobody can flood the queue.
     private static let openMax = 20
-    /// Answers that a patient's page lists.
-    private static let answersMax = 100
 
     enum Job: Hashable {
         /// A request that has an answer, and is still stored as open.
@@ -89,7 +87,7 @@ final class CorrectionRequests: Sendable {
         }
         let query = IndexQuery(
             type: "Task", clauses: [.token(parameter: "_tag", anyOf: matches)],
-            sort: .lastUpdatedDescending, limit: Self.answersMax)
+            sort: .lastUpdatedDescending, limit: .max)
         return try index.rows(query, in: reader.scope)
     }
 

@@ -6,8 +6,6 @@ import Consent
 extension AccessControl {
     /// The newest shares that are looked at. A laboratory gives each value by itself.
     private static let arrivalsMax = 1_000
-    /// Of an inbox: no member fills it with these.
-    private static let arrivalsToldMax = 100
 
     private struct Arrival {
         /// What comes of one patient within a minute belongs together.
@@ -72,11 +70,12 @@ extension AccessControl {
     /// The newest of an inbox.
     func arrivalNotices(
         to request: AccessRequest, sinceMs: UInt64, upTo nowMs: UInt64
-    ) throws -> [Notice] {
-        guard try !noted(for: request.caller.person).isEmpty else { return [] }
+    ) throws -> Latest {
+        let times = try noted(for: request.caller.person).values
+        guard !times.isEmpty else { return ([], false) }
         let listener = try reader(request, trail(), records)
         let all = try arrivals(for: listener, after: max(1, sinceMs) - 1, upTo: nowMs)
-        return Array(all.suffix(AccessControl.arrivalsToldMax))
+        return (all, times.count { $0 >= sinceMs } > AccessControl.arrivalsMax)
     }
 
     /// The same between two places, so that each is told once.
@@ -99,13 +98,20 @@ package struct NoticeReader: Sendable {
     package init(_ reader: RecordReader) { self.reader = reader }
 
     /// What concerns the caller, the newest first.
-    package func notices(sinceMs: UInt64?, includesWrites: Bool = true) async throws -> [Notice] {
-        let sourced = try await reader.access.sourcedNotices(
-            for: reader, upTo: reader.access.clock())
-        let notices = try await reader.access.notices(
-            for: reader.request, sinceMs: sinceMs, with: sourced, includesWrites: includesWrites)
+    package func notices(sinceMs: UInt64?, writesMax: Int = AccessControl.noticesMax) async throws
+        -> [Notice]
+    {
+        let notices = try await unaudited(sinceMs: sinceMs, writesMax: writesMax)
         try note(told: notices)
         return notices
+    }
+
+    /// The same for a page, which MUST pass those that it shows to `note(told:)`.
+    func unaudited(sinceMs: UInt64?, writesMax: Int) async throws -> [Notice] {
+        let sourced = try await reader.access.sourcedNotices(
+            for: reader, upTo: reader.access.clock())
+        return try await reader.access.notices(
+            for: reader.request, sinceMs: sinceMs, with: sourced, writesMax: writesMax)
     }
 
     /// The same for notices on their way into a live stream: returns once the audit is durable.
@@ -116,7 +122,7 @@ package struct NoticeReader: Sendable {
         try await reader.trail.settle(request)
     }
 
-    private func note(told notices: [Notice]) throws {
+    func note(told notices: [Notice]) throws {
         for notice in notices where notice.kind == .arrived {
             let name = notice.about.split(separator: "/").map(String.init)
             guard name.count == 2,

@@ -2,10 +2,21 @@ import BreakGlass
 package import CairnKit
 import Consent
 
+extension Notice.Kind {
+    /// The inbox leaves out older reads, writes or arrivals: one's own id.
+    static let more = Notice.Kind(
+        "more",
+        headline:
+            "There were more events than this list counts. The access log and the record have them all"
+    ) { _ in "older reads, writes or shares are left out" }
+}
+
 extension AccessControl {
-    /// The limit on notices in one response, not counting those that await action. It also limits
-    /// the read notices for each patient.
-    private static let noticesMax = 500
+    /// The latest events of a kind that can be very frequent, and whether there were more.
+    typealias Latest = (notices: [Notice], hasMore: Bool)
+
+    /// The limit on the notices of reads, and on those of writes, for each patient.
+    package static let noticesMax = 500
     /// The limit on read notices for reads at one other member or by its people.
     private static let othersMax = 100
     /// How many of a patient's audit events are scanned for read notices: more than another member
@@ -23,10 +34,10 @@ extension AccessControl {
     ///   - request: includes the patients whom the caller is or acts for.
     ///   - sinceMs: older notices are left out unless they await the caller's action.
     ///   - sourced: the notices of each `RecordNoticeSource`.
-    ///   - includesWrites: whether to tell of each record that was written.
+    ///   - writesMax: how many of each patient's writes to tell of; 0 for none.
     package func notices(
         for request: AccessRequest, sinceMs: UInt64?, with sourced: [Notice] = [],
-        includesWrites: Bool = true
+        writesMax: Int = AccessControl.noticesMax
     ) async throws -> [Notice] {
         let now = clock()
         let since = sinceMs ?? now - min(now, AccessControl.noticesMs)
@@ -39,16 +50,21 @@ extension AccessControl {
         notices += try proposalNotices(to: request.caller.person)
         notices += try consentNotices(for: request)
         notices += try overdueNotices(to: request.caller, upTo: now)
-        notices += try arrivalNotices(to: request, sinceMs: since, upTo: now)
+        var latest = [try arrivalNotices(to: request, sinceMs: since, upTo: now)]
         for (source, id) in acts.all(sinceMs: since) {
             if let notice = try await source.notice(of: id, to: request.caller) {
                 notices.append(notice)
             }
         }
         for subject in request.own {
-            notices += try readNotices(about: subject, to: request, sinceMs: since)
-            guard includesWrites else { continue }
-            notices += try writeNotices(about: subject, to: request, sinceMs: since)
+            latest.append(try readNotices(about: subject, to: request, sinceMs: since))
+            guard writesMax > 0 else { continue }
+            latest.append(
+                try writeNotices(about: subject, to: request, sinceMs: since, atMost: writesMax))
+        }
+        notices += latest.flatMap(\.notices)
+        if latest.contains(where: \.hasMore) {
+            notices.append(Notice(kind: .more, atMs: since, about: "\(person)"))
         }
         if !request.own.isEmpty {
             // Break-glass shares are reported through their audit events instead.
@@ -61,13 +77,7 @@ extension AccessControl {
             }
         }
         notices.removeAll { $0.atMs < since && !$0.kind.isAwaited }
-        notices.sort { ($0.atMs, $0.about) > ($1.atMs, $1.about) }
-        // Notices that await action are kept, however many newer ones there are.
-        var left = AccessControl.noticesMax
-        return notices.filter { notice in
-            if !notice.kind.isAwaited { left -= 1 }
-            return notice.kind.isAwaited || left >= 0
-        }
+        return notices.sorted { ($0.atMs, $0.about) > ($1.atMs, $1.about) }
     }
 
     /// Notices of recovery keys that others have proposed or issued for a person, until those keys
@@ -161,9 +171,10 @@ extension AccessControl {
     /// Notices of who read a patient's records.
     private func readNotices(
         about subject: Identifier, to request: AccessRequest, sinceMs: UInt64
-    ) throws -> [Notice] {
+    ) throws -> Latest {
         let classes = request.unseen[subject, default: .none]
         var reads = [Notice]()
+        var hasMore = false
         var others = [Identifier: Int]()
         var looked = 0
         var before = UInt64?.none
@@ -180,30 +191,38 @@ extension AccessControl {
                     notice.kind != .emergency
                 {
                     others[other, default: 0] += 1
-                    guard others[other, default: 0] <= AccessControl.othersMax else { continue }
+                    guard others[other, default: 0] <= AccessControl.othersMax else {
+                        hasMore = hasMore || notice.atMs >= sinceMs
+                        continue
+                    }
                 }
                 reads.append(notice)
             }
             looked += page.receipts.count
-            let goesOn =
-                reads.count < AccessControl.noticesMax && looked < AccessControl.lookedMax
-                && page.receipts.last.map { $0.atMs >= sinceMs } ?? false
-            before = goesOn ? page.nextBefore : nil
-        } while before != nil
-        return reads
+            before = page.receipts.last.map { $0.atMs >= sinceMs } == true ? page.nextBefore : nil
+        } while before != nil && reads.count < AccessControl.noticesMax
+            && looked < AccessControl.lookedMax
+        return (reads, hasMore || before != nil)
     }
 
     /// Notices of which of a patient's records were written.
     private func writeNotices(
-        about subject: Identifier, to request: AccessRequest, sinceMs: UInt64
-    ) throws -> [Notice] {
+        about subject: Identifier, to request: AccessRequest, sinceMs: UInt64, atMost count: Int
+    ) throws -> Latest {
         let classes = request.unseen[subject, default: .none]
-        return try records.index.found(ofSubject: subject).compactMap { found in
-            let atMs = UInt64(clamping: found.row.lastUpdatedMs)
-            guard atMs >= sinceMs, found.data.share == nil, try !mayHave(classes, found) else {
-                return nil
+        var limit = count + 1
+        // Records that a guardian may not see must not change what they are told.
+        while true {
+            let all = try records.index.lastWritten(
+                about: subject, sinceMs: Int64(clamping: sinceMs), limit: limit)
+            let notices = try all.filter { try !mayHave(classes, $0) }.map(\.row).map {
+                Notice(
+                    kind: .written, atMs: UInt64(clamping: $0.lastUpdatedMs), about: "\($0.record)")
             }
-            return Notice(kind: .written, atMs: atMs, about: "\(found.row.record)")
+            if notices.count > count || all.count < limit {
+                return (Array(notices.prefix(count)), notices.count > count)
+            }
+            limit *= 2
         }
     }
 }

@@ -61,6 +61,8 @@ struct TestResults {
     static let historyParameter = "page-history"
     /// The records of one page: several panels, and few enough to open while somebody waits.
     private static let recordsMax = 200
+    /// The newest values, and the newest reports, that are read beside the latest of each test.
+    private static let newestMax = 20
     private static let types = ["Observation", "DiagnosticReport"]
     private static let isTest = IndexClause.token(
         parameter: "category",
@@ -82,10 +84,12 @@ struct TestResults {
     ) async throws {
         try self.init(account, patient, handler)
         let chart = reader.compartment(account.row.record)
-        let newest = try chart.latest(
-            types: Self.types, where: [CodeFilter(Self.isTest)], atMost: Self.recordsMax)
-        var rows = newest.rows
-        if newest.hasOlder {
+        let newest = try Self.types.map {
+            try chart.latest(types: [$0], where: [CodeFilter(Self.isTest)], atMost: Self.newestMax)
+        }
+        var rows = newest.flatMap(\.rows)
+        hasOlder = newest.contains(where: \.hasOlder)
+        if hasOlder {
             let stored = DateMatch(.greaterOrEqual, lowMs: sinceMs, highMs: sinceMs)
             let changed: [IndexClause] = [
                 Self.isTest, .status(TestResult.changedStatuses), .lastUpdated(anyOf: [stored]),
@@ -97,7 +101,6 @@ struct TestResults {
                 try $0.row.lastUpdatedMs >= sinceMs && reader.authorize(.opening, $0)
             }.map(\.row)
         }
-        hasOlder = newest.hasOlder
         var seen = Set<Identifier>()
         all = try await results(
             in: rows.filter { $0.lastUpdatedMs >= sinceMs && seen.insert($0.record).inserted })

@@ -43,55 +43,53 @@ extension CorrectionHandler {
         }
     }
 
-    private func ownRequests(_ reader: RecordReader) async throws -> [WorkItem] {
+    /// The open requests, then the answers, each with the newest first.
+    private func ownRequests(_ reader: RecordReader) async throws -> WorkPage {
         let (open, answers) = try await node.access.correctionRequests.own(reader)
-        var items: [WorkItem] = []
-        for request in open.reversed() {
-            let heading = try await RecordHeading(record: request.record, reader)
-            let keeper = try records.state.record(request.record).flatMap {
-                Identifier($0.custodian)
-            }
-            let parts = [
-                request.content.text.isEmpty ? nil : "“\(request.content.text)”", request.asked,
-                try keeper.map {
-                    let name = try node.access.name(ofMember: $0)
-                    return request.isUnsent
-                        ? localized("For \(name)", context: "recipient")
-                        : localized("With \(name)", context: "recipient")
-                },
-            ]
-            items.append(
-                WorkItem(
-                    heading?.title ?? localized("A record"), path: heading?.path,
-                    detail: RecordHeading.line(parts),
-                    badge: request.isUnsent ? localized("Not delivered yet") : localized("Waiting"))
-            )
+        return try await workPage(of: Array(0..<open.count + answers.count), "own-requests") {
+            $0 < open.count
+                ? try await item(open[open.count - 1 - $0], reader)
+                : try await item(answer: answers[$0 - open.count], reader)
         }
-        for found in answers {
-            let task = try await reader.read(type: "Task", id: found.row.fhirID).parsed()
-            var heading: RecordHeading?
-            if case .relative(let type, let id, _)? = task.reference("focus")?.target {
-                heading = try await RecordHeading(try reader.referenced(type: type, id: id), reader)
-            }
-            let outcome = localized(
-                key: task["businessStatus"]?.concept ?? translatable("Answered"))
-            let day = Local.day(found.row.lastUpdatedMs)
-            let answer =
-                task.reference("owner")?.display.map { localized("\(outcome) by \($0) on \(day)") }
-                ?? localized("\(outcome) on \(day)", context: "outcome, date")
-            let reason = task["statusReason"]?.concept.map { ": \($0)" } ?? ""
-            let parts = [
-                task["description"]?.filled.map { "“\($0)”" },
-                answer + reason,
-            ]
-            items.append(
-                WorkItem(
-                    heading?.title ?? localized("A record"), path: heading?.path,
-                    detail: RecordHeading.line(parts),
-                    badge: task["status"]?.string == "rejected"
-                        ? localized("Declined") : localized("Corrected")))
+    }
+
+    private func item(_ request: CorrectionRequest, _ reader: RecordReader) async throws -> WorkItem
+    {
+        let heading = try await RecordHeading(record: request.record, reader)
+        let keeper = try records.state.record(request.record).flatMap { Identifier($0.custodian) }
+        let parts = [
+            request.content.text.isEmpty ? nil : "“\(request.content.text)”", request.asked,
+            try keeper.map {
+                let name = try node.access.name(ofMember: $0)
+                return request.isUnsent
+                    ? localized("For \(name)", context: "recipient")
+                    : localized("With \(name)", context: "recipient")
+            },
+        ]
+        return WorkItem(
+            heading?.title ?? localized("A record"), path: heading?.path,
+            detail: RecordHeading.line(parts),
+            badge: request.isUnsent ? localized("Not delivered yet") : localized("Waiting"))
+    }
+
+    private func item(answer found: FoundRecord, _ reader: RecordReader) async throws -> WorkItem {
+        let task = try await reader.read(type: "Task", id: found.row.fhirID).parsed()
+        var heading: RecordHeading?
+        if case .relative(let type, let id, _)? = task.reference("focus")?.target {
+            heading = try await RecordHeading(try reader.referenced(type: type, id: id), reader)
         }
-        return items
+        let outcome = localized(key: task["businessStatus"]?.concept ?? translatable("Answered"))
+        let day = Local.day(found.row.lastUpdatedMs)
+        let answer =
+            task.reference("owner")?.display.map { localized("\(outcome) by \($0) on \(day)") }
+            ?? localized("\(outcome) on \(day)", context: "outcome, date")
+        let reason = task["statusReason"]?.concept.map { ": \($0)" } ?? ""
+        let parts = [task["description"]?.filled.map { "“\($0)”" }, answer + reason]
+        return WorkItem(
+            heading?.title ?? localized("A record"), path: heading?.path,
+            detail: RecordHeading.line(parts),
+            badge: task["status"]?.string == "rejected"
+                ? localized("Declined") : localized("Corrected"))
     }
 
     /// Describes a corrected record using only what the reader may see now.

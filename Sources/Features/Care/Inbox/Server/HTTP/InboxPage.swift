@@ -6,15 +6,20 @@ import CairnKit
 extension InboxHandler {
     /// Of one page. A line opens only its patient's name.
     private static let linesMax = 200
+    /// All writes make one line, so few are counted.
+    private static let writesMax = 50
 
     func ownInbox() async throws -> Response {
         try parameters.requireOnly(["page"])
         let reader = try reader
-        let notices = try await NoticeReader(reader).notices(sinceMs: nil)
+        let notices = try await NoticeReader(reader).unaudited(
+            sinceMs: nil, writesMax: Self.writesMax)
         let all = try InboxLine.all(notices, node.access.recordNoticeSources) {
             try address(ofRecord: $0)
         }
         let (shown, part) = try listPage(of: all, size: Self.linesMax)
+        try NoticeReader(reader).note(
+            told: shown.map { Notice(kind: $0.kind, atMs: $0.lastMs, about: $0.about) })
         var lines = shown
         try await namePatients(&lines, reader)
         for (place, line) in lines.enumerated() where line.isBreakGlass {
@@ -186,6 +191,7 @@ struct InboxLine {
             } else if let command {
                 html.element("code", command)
             }
+            guard kind != .more else { return }
             html.element("p", [("class", "quiet")]) { html in
                 html.text(
                     count == 1

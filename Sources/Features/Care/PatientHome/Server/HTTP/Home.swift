@@ -11,8 +11,6 @@ extension HomeHandler {
     private static let resultAgeMaxMs = Duration.days(90).signedMs
     /// A panel has dozens of values. Critical and changed ones are always listed.
     private static let resultsShown = 3
-    /// Appointments are read from the latest back, so this must exceed all that are planned.
-    private static let appointmentsMax = 200
     /// The notices for which no feature has a section on the home page.
     private static let noticePaths = [
         "emergency": "/inbox", "release-awaits": "/releases", "peer-message": "/peer-support",
@@ -125,14 +123,18 @@ extension HomeHandler {
     private func appointments(_ account: Account, _ ward: String?) async throws -> (
         [WorkItem], unread: Int
     ) {
-        let rows = try reader.compartment(account.row.record).latest(
-            types: ["Appointment"], where: [.codes("status", ["booked", "cancelled"])],
-            atMost: Self.appointmentsMax
-        ).rows
+        let soon = -Duration.hours(12).signedMs...Duration.days(7).signedMs
+        let days = DateMatch(
+            .approximately, lowMs: nowMs + soon.lowerBound, highMs: nowMs + soon.upperBound)
+        let filters: [CodeFilter] = [
+            .codes("status", ["booked", "cancelled"]),
+            CodeFilter(.date(parameter: "date", anyOf: [days])),
+        ]
+        let rows = try reader.compartment(account.row.record)
+            .latest(types: ["Appointment"], where: filters, atMost: Int(Int32.max)).rows
         let (versions, unread) = try await reader.readable(rows)
         let items = try versions.reversed().compactMap { stored -> WorkItem? in
             let json = try stored.parsed()
-            let soon = -Duration.hours(12).signedMs...Duration.days(7).signedMs
             guard let startMs = json["start"]?.string.flatMap(FHIRTime.range)?.lowMs,
                 soon.contains(startMs - nowMs)
             else { return nil }
@@ -161,7 +163,7 @@ extension HomeHandler {
     private func notices() async throws -> [WorkItem] {
         var seen = Set<String>()
         return try await NoticeReader(reader).notices(
-            sinceMs: UInt64(clamping: nowMs - Self.recentMs), includesWrites: false
+            sinceMs: UInt64(clamping: nowMs - Self.recentMs), writesMax: 0
         ).compactMap {
             notice in
             let path =
