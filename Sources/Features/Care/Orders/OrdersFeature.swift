@@ -28,16 +28,19 @@ package enum OrdersFeature: NodeFeature, SiteFileOwner {
             try CatalogueStore(context.configuration.directory), as: (any HealthSource).self,
             (any TermSource).self)
         let critical = CriticalResults(context)
-        context.services.add(Alarms(critical, context), as: (any RecordNoticeSource).self)
+        let alarms = Alarms(critical, context)
+        let notices = ResultNotices(ResultTracker(context))
+        context.services.add(alarms, as: (any RecordNoticeSource).self)
         context.services.add(critical, as: (any RecordNoticeSource).self, (any ResultSource).self)
-        context.services.add(
-            ResultNotices(ResultTracker(context)), as: (any RecordNoticeSource).self)
+        context.services.add(notices, as: (any RecordNoticeSource).self)
+        context.services.add(WithheldResults(alarms, notices), as: (any RecordNoticeSource).self)
     }
 }
 
 extension OrdersFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
         .resultAwaits, .criticalResult, .resultEscalated, .unrequestedResult, .criticalVitals,
+        .withheldResult,
     ]
 }
 
@@ -61,4 +64,5 @@ extension CairnNode {
     var alarms: Alarms { services[Alarms.self] }
     var criticalResults: CriticalResults { services[CriticalResults.self] }
     var resultNotices: ResultNotices { services[ResultNotices.self] }
+    var withheldResults: WithheldResults { services[WithheldResults.self] }
 }

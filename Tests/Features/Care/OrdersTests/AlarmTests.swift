@@ -74,6 +74,8 @@ import Testing
             }
             let inbox = try await doctor.wait("/inbox", for: "/toddler", "/mother", "Berg")
             #expect(!inbox.shows("/infant") && !inbox.shows("/adult"))
+            try await stage.hospital.put("Patient", "infant", #","birthDate":"1970-01-02""#)
+            try await doctor.wait("/inbox", for: "/infant")
         }
     }
 

@@ -26,6 +26,7 @@ import Testing
                 try await network.restart(ward.site)
                 try await ward.expectLists()
                 try await ward.expectEscalations()
+                try await ward.expectLastWritten(&random)
             }
         }
     }
@@ -39,6 +40,19 @@ import Testing
             try await network.restart(ward.site)
             #expect(try await ward.doctor.get("/inbox").shows("/results/Observation/k"))
             #expect(try ward.site.node.workCounts().openedVersions < 100)
+
+            // No limit depends on a name.
+            let before = try ward.site.node.workCounts()
+            try await ward.site.put(
+                "Patient", "41", #","birthDate":"1970-01-02","name":[{"text":"Ada"}]"#)
+            #expect(try await ward.doctor.get("/inbox").shows("/results/Observation/k"))
+            #expect(try (ward.site.node.workCounts() - before).openedVersions < 100)
+
+            let requester = #","requester":{"reference":"Practitioner/\#(ward.doctor.id)"}"#
+            try await ward.write(
+                (0..<25).map { ("ServiceRequest/c\($0)", Ward.order("completed") + requester) })
+            #expect(try await ward.doctor.get("/orders").shows("/orders?page-closed=2"))
+            #expect(try await ward.doctor.get("/orders?page-closed=2").shows("21 to 25 of 25."))
         }
     }
 
@@ -120,6 +134,7 @@ extension BuriedResultTests {
             #expect(try await isListed())
             try await ward.write([("Observation/open", ward.potassium(4.2))])
             #expect(try await !isListed())
+            try await ward.expectNoticeOfAWithheldResult(officer)
         }
     }
 }
@@ -258,6 +273,41 @@ private struct Ward {
         try await network.pass(ms: 31 * 60_000)
         let count = unordered.count + alarms.count + answered.count
         #expect(try await head.get("/escalations").shows("1 to 50 of \(count)."))
+    }
+
+    /// The member must restrict all classes.
+    func expectNoticeOfAWithheldResult(_ officer: TestPerson) async throws {
+        let words = "that no doctor may read"
+        let path = "/results/Observation/secret"
+        try await write([("Observation/secret", potassium(8.25))])
+        #expect(try await !doctor.get("/inbox").shows(words))
+        try await officer.label("Observation", "secret", as: "sdv")
+        for person in [doctor, officer] {
+            for address in ["/inbox", "/escalations"] {
+                let page = try await person.get(address)
+                #expect(page.shows(words) && !page.shows("8.25 mmol") && !page.shows(path))
+            }
+        }
+        #expect(try await doctor.get("/escalations").shows("Unnamed patient"))
+        #expect(try await !technician.get("/inbox").shows(words))
+        try await officer.setPolicy()
+        let inbox = try await doctor.get("/inbox")
+        #expect(inbox.shows(path) && !inbox.shows(words))
+    }
+
+    /// The index finds the latest writes, also of the oldest records, as the whole chart has them.
+    func expectLastWritten(_ random: inout SeededGenerator) async throws {
+        try await write([("Observation/n1", potassium(4.2))])
+        _ = try await doctor.send("DELETE", "/fhir/Observation/n2")
+        let index = site.node.access.records.index
+        let subject = try #require(try index.found(type: "Patient", fhirID: "41")?.data.subject)
+        let times = try index.found(ofSubject: subject).map(\.row.lastUpdatedMs).sorted(by: >)
+        for limit in [1, 2, Int.random(in: 3...times.count, using: &random), times.count + 1] {
+            let sinceMs = times.randomElement(using: &random) ?? 0
+            let found = try index.lastWritten(about: subject, sinceMs: sinceMs, limit: limit)
+            let expected = Array(times.filter { $0 >= sinceMs }.prefix(limit))
+            #expect(found.map(\.row.lastUpdatedMs) == expected)
+        }
     }
 
     /// The work of reading the lists. The node's workers count too, so the least is taken.

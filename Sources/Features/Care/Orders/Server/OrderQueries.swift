@@ -35,6 +35,15 @@ extension IndexClause {
         return [.codes("category", categories), .codes("code", codes)]
     }
 
+    /// Orders that have such a mark, or else no category and no code of a referral. It is negated
+    /// twice, so that the index tests it on candidates and does not search by it.
+    static func mayBe(for departments: [Department], _ catalogue: Catalogue) -> IndexClause {
+        let isOther = IndexClause.any([
+            .missing(parameter: "category", false), .codes("code", Order.referralCodes.sorted()),
+        ])
+        return .not(.all([isOther, .not(.any(marks(of: departments, catalogue)))]))
+    }
+
     /// Results whose clinical time, if they have one, did not end more than so long ago.
     static func taken(withinDays days: Int, of nowMs: UInt64) -> IndexClause {
         let sinceMs = DateMatch.within(days: days, of: nowMs).lowMs

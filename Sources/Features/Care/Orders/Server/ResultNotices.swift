@@ -24,6 +24,11 @@ extension Notice.Kind {
         "critical-vital-signs", isAwaited: true, headline: "Critical vital signs await a doctor",
         urgency: .vitalSigns
     ) { "critical vital signs await a doctor in the console: /results/\($0)" }
+    /// No doctor may read a critical result or set of vital signs; `about` is its record id.
+    static let withheldResult = Notice.Kind(
+        "withheld-critical-result", isAwaited: true,
+        headline: "A critical result waits that no doctor may read", urgency: .criticalResult
+    ) { _ in "a critical result waits that no doctor may read; see /escalations in the console" }
     /// Someone whom the recipient supervises has not acknowledged a critical result. `about` is the
     /// record id of the order or, without an order, of the result.
     static let resultEscalated = Notice.Kind(
@@ -72,17 +77,22 @@ final class ResultNotices: RecordNoticeSource {
     }
 
     /// The results that await acknowledgement. Whoever they have reached treats their patients.
-    private func pending() async throws -> [PendingResult] {
+    func pending() async throws -> [PendingResult] {
         let all = try await tracker.pending()
-        var waiting: [WaitingWork.Item] = []
-        for pending in all {
-            guard let requester = pending.requester else { continue }
-            let records = [pending.order] + pending.results
-            waiting.append(.init(records, for: .person(requester)))
-            guard let fromMs = try dueMsForDoctors(pending) else { continue }
-            waiting.append(.init(records, for: .holders([.practitioner]), fromMs: fromMs))
+        let requested = all.compactMap { pending in
+            pending.requester.map {
+                WaitingWork.Item([pending.order] + pending.results, for: .person($0))
+            }
         }
-        tracker.access.waitingWork.set("results", to: waiting)
+        // This comes first, because what a requester may read depends on it.
+        tracker.access.waitingWork.set("results", to: requested)
+        let covered = try all.compactMap { pending in
+            try dueMsForDoctors(pending).map {
+                WaitingWork.Item(
+                    [pending.order] + pending.results, for: .holders([.practitioner]), fromMs: $0)
+            }
+        }
+        tracker.access.waitingWork.set("covered-results", to: covered)
         return all
     }
 
@@ -101,12 +111,18 @@ final class ResultNotices: RecordNoticeSource {
         }
         // Until then, `CriticalResults` lists it as a result without a requester.
         let unrequestedMs = Duration.days(CriticalResults.recentDays).ms
-        let isAttended = !roles.isDisjoint(with: OrdersFeature.acknowledging)
-        return criticalMs + (isAttended ? ResultNotices.escalationMs : unrequestedMs)
+        if roles.isDisjoint(with: OrdersFeature.acknowledging) { return criticalMs + unrequestedMs }
+        return try criticalMs + (isHiddenFromRequester(pending) ? 0 : ResultNotices.escalationMs)
+    }
+
+    /// Whether the requester may not read the order, or one of its critical results.
+    func isHiddenFromRequester(_ pending: PendingResult) throws -> Bool {
+        let reader = try pending.requester.flatMap { try tracker.access.listener($0, .treat) }
+        return try reader?.ignoringLease.mayRead(all: [pending.order] + pending.critical) != true
     }
 
     /// The requester's roles today; `nil` for another member's order.
-    private func requesterRoles(of pending: PendingResult) throws -> Set<Role>? {
+    func requesterRoles(of pending: PendingResult) throws -> Set<Role>? {
         try pending.requester.map {
             try PeopleDirectory(state: tracker.access.state).person($0)?.knownRoles ?? []
         }
@@ -118,8 +134,8 @@ final class ResultNotices: RecordNoticeSource {
     {
         let due = try critical.filter { pending in
             guard let roles = try requesterRoles(of: pending) else { return false }
-            return roles.isDisjoint(with: OrdersFeature.acknowledging)
-                || pending.criticalMs.map { $0 + ResultNotices.escalationMs <= nowMs } == true
+            return try roles.isDisjoint(with: OrdersFeature.acknowledging)
+                || dueMsForDoctors(pending).map { $0 <= nowMs } == true
         }
         guard !due.isEmpty else { return [] }
         let access = tracker.access

@@ -46,10 +46,13 @@ struct UnbilledVisits: WorklistRule {
             if case .token(InvoiceMark.number?, _) = $0.value { true } else { false }
         }
         let isRevised = row.version > 1 || entries.isEmpty
-        if row.type == "Patient" || row.type == "Invoice" && isRevised && !isNumbered,
+        guard row.type == "Patient" || row.type == "Invoice" && isRevised && !isNumbered,
             let subject = change.data.subject
-        {
-            for subject in try [subject] + index.merged(with: subject) {
+        else { return visits.map(\.record) }
+        let merged = try index.merged(with: subject)
+        // Without a merge, a Patient's change can only close visits, and those are judged anyway.
+        if row.type == "Invoice" || !merged.isEmpty {
+            for subject in [subject] + merged {
                 visits += try index.records(ofSubject: subject, type: "Encounter")
             }
         }

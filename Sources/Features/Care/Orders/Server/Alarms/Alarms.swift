@@ -98,7 +98,7 @@ final class Alarms: RecordNoticeSource {
     }
 
     /// The newest first.
-    private func pending() async throws -> [Alarm] {
+    func pending() async throws -> [Alarm] {
         let turn = await turns.take(["search"])
         defer { turn.end() }
         let listed = try await signs.entries().map(\.found)
@@ -187,7 +187,12 @@ final class Alarms: RecordNoticeSource {
     }
 
     /// The doctors of the patient's open visits, or else their general practitioners.
-    private func responsibleDoctors(_ found: FoundRecord) async throws -> Set<Identifier> {
+    ///
+    /// - Parameter mustRead: whether only those count who may read the record.
+    func responsibleDoctors(_ found: FoundRecord, mustRead: Bool = true) async throws
+        -> Set<Identifier>
+    {
+        let read = mustRead ? found : nil
         guard let subject = found.data.subject else { return [] }
         let about: [IndexClause] = [.subject(anyOf: [subject]), CopyMark.absent]
         let visits = try await access.resources(
@@ -195,23 +200,24 @@ final class Alarms: RecordNoticeSource {
         let present = visits.flatMap { $0.items("participant") }.filter {
             ($0.period("period")?.endMs ?? .max) >= found.row.lastUpdatedMs
         }
-        let attending = try doctors(present.flatMap { $0.references("individual") }, reading: found)
+        let attending = try doctors(present.flatMap { $0.references("individual") }, reading: read)
         guard attending.isEmpty else { return attending }
         let patients = try await access.resources(access.records.index.all("Patient", about))
         return try doctors(
-            patients.flatMap { $0.references("generalPractitioner") }, reading: found)
+            patients.flatMap { $0.references("generalPractitioner") }, reading: read)
     }
 
-    private func doctors(_ references: [ReferenceView], reading found: FoundRecord) throws -> Set<
-        Identifier
-    > {
+    private func doctors(_ references: [ReferenceView], reading found: FoundRecord?) throws
+        -> Set<Identifier>
+    {
         let named = references.compactMap { $0.identifier?.value(in: Records.personSystem) }
         let people = try references.flatMap {
             try access.records.index.people(behind: $0.literal ?? "")
         }
         return try Set(people + named.compactMap { Identifier(hex: $0) }).filter {
             guard let reader = try access.listener($0, .treat) else { return false }
-            return try reader.request.caller.holds(.practitioner) && reader.mayRead(found)
+            return try reader.request.caller.holds(.practitioner)
+                && found.map(reader.mayRead) != false
         }
     }
 }

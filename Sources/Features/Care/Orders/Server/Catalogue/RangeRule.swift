@@ -6,6 +6,8 @@ struct RangeSubject {
     /// In completed days. A partial date leaves a span.
     var days: ClosedRange<Double>?
 
+    /// The search parameters of a Patient that have the same values.
+    static let parameters: Set = ["birthdate", "gender"]
     /// The units of age in the catalogue and in UCUM.
     static let unitDays: [String: Double] = [
         "d": 1, "wk": 7, "m": 30.4375, "mo": 30.4375, "y": 365.25, "a": 365.25,

@@ -17,6 +17,30 @@ extension OrderHandler {
             isUrgent: true)
     }
 
+    /// Says nothing of the result. It names the patient to a clinician who may read the Patient,
+    /// and to a privacy officer.
+    func line(of item: WithheldResults.Item) async throws -> WorkItem {
+        var name: String?
+        let rows = try item.found.data.subject.map {
+            try records.index.records(ofSubject: $0, type: "Patient")
+        }
+        if let row = rows?.first(where: { !$0.deleted }) {
+            if caller.roles.contains(where: OrdersFeature.acknowledging.contains) {
+                name = try await patient(row.fhirID).map(OrderHandler.label)
+            }
+            if name == nil, caller.holds(.privacyOfficer) {
+                name = try await handlers.tracedPatients([row], call).first?.name
+            }
+        }
+        let detail = [
+            name ?? "A privacy officer can name the patient", age(Int64(clamping: item.sinceMs)),
+            "A doctor must break the glass, or a privacy officer must lift the restriction",
+        ]
+        return WorkItem(
+            "Critical result that no doctor may read", path: nil,
+            detail: detail.joined(separator: " · "), badge: "Not acknowledged", isUrgent: true)
+    }
+
     /// A patient's latest score, and their critical sets that await a doctor.
     func earlyWarnings(of patient: StoredVersion) async throws -> [WorkItem] {
         let subject = try records.index.found(record: patient.row.record)?.data.subject

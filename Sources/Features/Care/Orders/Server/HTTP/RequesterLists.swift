@@ -2,8 +2,11 @@ import CairnKit
 
 /// What requesters, and those above them, see of orders.
 extension OrderHandler {
-    /// Of the list of closed orders.
-    private static let closedMax = 20
+    private enum Escalated {
+        case withheld(WithheldResults.Item)
+        case result(PendingResult)
+        case alarm(Alarm)
+    }
 
     /// The caller's results to acknowledge, critical ones first.
     func awaiting() async throws -> WorkPage {
@@ -49,16 +52,22 @@ extension OrderHandler {
         }
     }
 
-    /// Critical results that reached the caller because their requester has left them. They name
-    /// the patient only to somebody who may read the order.
+    /// Critical results that no doctor may read, then those that reached the caller because their
+    /// requester has left them. These name the patient only to somebody who may read the order.
     func escalations() async throws -> WorkPage {
         let nowMs = reader.access.clock()
         let results = try await notices.escalations(to: caller, atMs: nowMs).map(\.result)
         let alarms = try await node.alarms.escalated(to: caller, atMs: nowMs)
-        return try await workPage(of: Array(0..<results.count + alarms.count), "escalations") {
-            $0 < results.count
-                ? try await line(escalating: results[$0])
-                : try await line(of: alarms[$0 - results.count])
+        let withheld = try await node.withheldResults.items(for: caller, atMs: nowMs)
+        let all: [Escalated] =
+            withheld.map(Escalated.withheld) + results.map(Escalated.result)
+            + alarms.map(Escalated.alarm)
+        return try await workPage(of: all, "escalations") { escalated in
+            switch escalated {
+            case .withheld(let item): try await line(of: item)
+            case .result(let result): try await line(escalating: result)
+            case .alarm(let alarm): try await line(of: alarm)
+            }
         }
     }
 
@@ -113,10 +122,10 @@ extension OrderHandler {
                 .allOf(try SearchQuery(type: "ServiceRequest", parameters: [$0]).indexQuery.clauses)
             })
         let pending = Set(try await notices.awaiting(reader).map(\.order.row.record))
-        func find(_ statuses: [String], limit: Int) throws -> [FoundRecord] {
+        func find(_ clauses: [IndexClause], limit: Int) throws -> [FoundRecord] {
             try reader.find(
-                "ServiceRequest", [own, .status(statuses), CopyMark.absent],
-                sort: .lastUpdatedDescending, limit: limit
+                "ServiceRequest", [own, CopyMark.absent] + clauses, sort: .lastUpdatedDescending,
+                limit: limit
             ).filter { !pending.contains($0.row.record) }
         }
         func line(_ order: Order) async throws -> WorkItem? {
@@ -124,18 +133,15 @@ extension OrderHandler {
         }
         let tests = Set(try await notices.tracker.openOrders.entries().map(\.found.row.record))
         let awaiting = awaitingSection(try await awaiting())
+        let unclosed = try find([.status(Order.openStatuses)], limit: .max)
         let open = try await pageOfOrders(
-            of: find(Order.openStatuses, limit: .max).filter { tests.contains($0.row.record) },
-            "open", line)
-        var latest = [WorkItem]()
-        // Most of the newest are tests, so the longer search is seldom needed.
-        for rows in [OrderHandler.closedMax, OrderHandler.recentRowsMax]
-        where latest.count < OrderHandler.closedMax {
-            latest = try await lines(
-                find(["completed", "revoked"], limit: rows + pending.count),
-                limit: OrderHandler.closedMax, line)
+            of: unclosed.filter { tests.contains($0.row.record) }, "open", line)
+        let closed = try await pageOfClosedOrders("closed", line: line) { count in
+            let clauses: [IndexClause] = [
+                .status(["completed", "revoked"]), .mayBe(for: Department.allCases, catalogue),
+            ]
+            return Array(try find(clauses, limit: count + pending.count).prefix(count))
         }
-        let closed = latest
         return await page(title: "Orders") { html in
             awaiting(&html)
             html.section("Open orders", id: "open") {

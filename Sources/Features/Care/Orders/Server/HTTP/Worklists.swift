@@ -2,10 +2,8 @@ import CairnKit
 
 /// The work of the laboratory and of radiology.
 extension OrderHandler {
-    /// The newest records from which a list of recently closed work is chosen.
-    static let recentRowsMax = 200
-    /// Of the list of what was reported.
-    private static let reportedMax = 20
+    /// The rows of a page of closed work, which stands below the open work.
+    private static let closedMax = 20
     private static let reportedDays = 7
 
     /// GET /worklist
@@ -59,13 +57,12 @@ extension OrderHandler {
         }
     }
 
-    /// Opens candidates in turn, until `limit` of them gave a line.
-    func lines(
-        _ found: [FoundRecord], limit: Int = .max,
-        _ line: (Order) async throws -> WorkItem?
-    ) async throws -> [WorkItem] {
+    /// Opens orders, and makes their lines.
+    func lines(_ found: [FoundRecord], _ line: (Order) async throws -> WorkItem?) async throws
+        -> [WorkItem]
+    {
         var items = [WorkItem]()
-        for one in found where items.count < limit {
+        for one in found {
             do {
                 guard let stored = try await reader.opened(all: [one]).first,
                     let item = try await line(try Order(stored, catalogue))
@@ -87,6 +84,16 @@ extension OrderHandler {
         of found: [FoundRecord], _ list: String, _ line: (Order) async throws -> WorkItem?
     ) async throws -> WorkPage {
         try await workPage(of: found, list) { try await lines([$0], line).first }
+    }
+
+    /// The same for closed orders, as `listPage(_:size:first:)` reads them.
+    func pageOfClosedOrders(
+        _ list: String, line: (Order) async throws -> WorkItem?,
+        first: (Int) throws -> [FoundRecord]
+    ) async throws -> WorkPage {
+        try await workPage(list, size: OrderHandler.closedMax, first: first) {
+            try await lines([$0], line).first
+        }
     }
 
     /// The most pressing first, then the oldest.
@@ -146,27 +153,42 @@ extension OrderHandler {
         }
     }
 
-    private func reported() async throws -> [WorkItem] {
-        let recent = DateMatch.within(days: OrderHandler.reportedDays, of: reader.access.clock())
-        let reports = try reader.find(
-            "DiagnosticReport",
-            [
-                .status(ResultPart.finalStatuses), .date(parameter: "issued", anyOf: [recent]),
-                CopyMark.absent,
-            ], sort: .lastUpdatedDescending, limit: OrderHandler.recentRowsMax)
-        let ids = try reader.records.index.orderIDs(of: reports)
-        let theirs = IndexClause.any(
-            IndexClause.marks(of: departments, catalogue) + [.missing(parameter: "category", true)])
-        let found = try reader.find(
-            "ServiceRequest", [.fhirId(anyOf: ids), theirs], sort: .lastUpdatedDescending,
-            limit: .max
-        ).filter { try $0.data.share == nil || reader.orders.isAddressedHere(copy: $0) }
-        return try await lines(found, limit: OrderHandler.reportedMax) { order in
+    private func reported() async throws -> WorkPage {
+        func line(_ order: Order) async throws -> WorkItem? {
             guard try department(for: order) != nil else { return nil }
             let isPending = try await !reader.orders.result(of: order).unacknowledged.isEmpty
             return WorkItem(
                 order.title, path: order.path, detail: try await detail(order, nil),
                 badge: isPending ? "Not yet acknowledged" : "Acknowledged")
+        }
+        return try await pageOfClosedOrders("reported", line: line, first: reportedOrders)
+    }
+
+    /// So many of the orders that the caller's departments have reported lately, the latest first.
+    private func reportedOrders(_ count: Int) throws -> [FoundRecord] {
+        let index = reader.records.index
+        let recent = DateMatch.within(days: OrderHandler.reportedDays, of: reader.access.clock())
+        let clauses: [IndexClause] = [
+            .status(ResultPart.finalStatuses), .date(parameter: "issued", anyOf: [recent]),
+            CopyMark.absent,
+        ]
+        let theirs = IndexClause.mayBe(for: departments, catalogue)
+        var orders = [FoundRecord]()
+        var seen = Set<String>()
+        var limit = count
+        while true {
+            let reports = try reader.find(
+                "DiagnosticReport", clauses, sort: .lastUpdatedDescending, limit: limit)
+            for id in try index.orderIDs(of: reports) where seen.insert(id).inserted {
+                guard let found = try index.found(type: "ServiceRequest", fhirID: id),
+                    !found.row.deleted, try index.holds([theirs], found), try reader.mayRead(found),
+                    try found.data.share == nil || reader.orders.isAddressedHere(copy: found)
+                else { continue }
+                orders.append(found)
+                if orders.count == count { return orders }
+            }
+            if reports.count < limit { return orders }
+            limit *= 4
         }
     }
 

@@ -16,7 +16,9 @@ struct AlarmingSignRule: WorklistRule {
     }
 
     func follows(_ change: FoundRecord) -> Bool {
-        guard change.row.type == "Observation" else { return change.row.type == "Patient" }
+        guard change.row.type == "Observation" else {
+            return change.row.type == "Patient" && change.mayChange(RangeSubject.parameters)
+        }
         if change.data.entries == nil { results.signs.forget(change.row.record) }
         return change.row.version > 1 || change.mayMatch(results.recentlyTakenSigns)
     }

@@ -87,7 +87,7 @@ final class CriticalResultRule: WorklistRule {
         }
         let basis = Basis(
             catalogue: access.testCatalogue.digest,
-            demographics: entries.filter { ["birthdate", "gender"].contains($0.parameter) })
+            demographics: entries.filter { RangeSubject.parameters.contains($0.parameter) })
         guard charts.withLock({ $0[subject] }) != basis else { return }
         charts.withLock { $0[subject] = .some(nil) }
         for type in ResultPart.types {
@@ -111,7 +111,8 @@ final class CriticalResultRule: WorklistRule {
         }
         guard ResultPart.types.contains(row.type) else {
             // A Patient's age and sex select the limits, and an order holds acknowledgements.
-            return row.type == "Patient" || row.type == "ServiceRequest" && row.version > 1
+            return row.type == "Patient" && change.mayChange(RangeSubject.parameters)
+                || row.type == "ServiceRequest" && row.version > 1
         }
         return row.version > 1 || isOfChart(change)
             || change.mayMatch([current, noVitalSign(row.type)])

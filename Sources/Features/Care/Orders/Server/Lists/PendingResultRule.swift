@@ -8,6 +8,8 @@ struct PendingResult: Sendable {
     /// Who must acknowledge them; `nil` for another member's order.
     let requester: Identifier?
     let results: [FoundRecord]
+    /// The critical ones among them.
+    let critical: [FoundRecord]
     /// When the oldest critical one among them was written, in ms since 1970.
     let criticalMs: UInt64?
     /// The Observations that its reports name and that have not arrived.
@@ -64,7 +66,9 @@ struct PendingResultRule: WorklistRule {
     func follows(_ change: FoundRecord) -> Bool {
         let row = change.row
         guard ResultPart.types.contains(row.type) else {
-            return row.type == "ServiceRequest" || row.type == "Patient" && row.version > 1
+            return row.type == "ServiceRequest"
+                || row.type == "Patient" && row.version > 1
+                    && change.mayChange(RangeSubject.parameters)
         }
         // A value may also belong to an order through its report.
         let isRecent = IndexClause.taken(withinDays: FoundRecord.historyDays, of: access.clock())
@@ -97,6 +101,7 @@ struct PendingResultRule: WorklistRule {
         let acknowledged = order.acknowledged
         var parser = ResultParser(access)
         var open = [FoundRecord]()
+        var critical = [FoundRecord]()
         var criticalMs = [UInt64]()
         var failure: (any Error)?
         for part in parts {
@@ -108,6 +113,7 @@ struct PendingResultRule: WorklistRule {
                         access.records.open(row, for: .rule, isDecided: true))
                     if row == part.row, !result.isPlaceholder { open.append(part) }
                     guard result.isCritical, !result.isPlaceholder else { break }
+                    if row == part.row { critical.append(part) }
                     criticalMs.append(UInt64(clamping: row.lastUpdatedMs))
                     version = try index.version(record: row.record, row.version - 1)
                 }
@@ -127,7 +133,7 @@ struct PendingResultRule: WorklistRule {
         }
         return PendingResult(
             order: found, content: order, requester: try await order.requester(in: access.records),
-            results: open,
+            results: open, critical: critical,
             criticalMs: criticalMs.min(), missingIDs: missingIDs, isPartial: failure != nil)
     }
 
