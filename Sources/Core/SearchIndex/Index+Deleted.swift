@@ -20,4 +20,26 @@ extension Index {
             return (rows.map(\.row), rows.count < limit ? nil : rows.last?.id)
         }
     }
+
+    /// The records of a type that were updated or deleted in a period, in the order of creation.
+    ///
+    /// - Parameter periodMs: in ms since 1970.
+    package func revised(type: String, in periodMs: ClosedRange<Int64>) throws -> [IndexRow] {
+        try read { db in
+            guard let number = try names.number(.type, type, db) else { return [] }
+            // The unary `+` keeps SQLite from walking all resources of the type.
+            return try db.all(
+                IndexRow.select + """
+                    WHERE +r.type = ?1 AND r.id IN (
+                        SELECT id FROM resources
+                        WHERE type = ?1 AND deleted IN (0, 1) AND version > 1
+                            AND last_updated BETWEEN ?2 AND ?3
+                        UNION ALL SELECT resource FROM earlier_versions
+                        WHERE version > 1 AND last_updated BETWEEN ?2 AND ?3)
+                    ORDER BY r.id
+                    """,
+                [.integer(number), .integer(periodMs.lowerBound), .integer(periodMs.upperBound)]
+            ) { try IndexRow($0, type: type) }
+        }
+    }
 }

@@ -16,8 +16,6 @@ package struct IndexHistoryQuery: Sendable {
     package var cursor: String?
     /// Only versions that were the newest at some moment of this period, in ms since 1970.
     package var currentMs = Int64.min...Int64.max
-    /// Whether to leave out the first version of each record.
-    package var skipsFirstVersions = false
 
     package init(type: String?, sinceMs: Int64?, limit: Int, cursor: String?) {
         self.type = type
@@ -173,7 +171,6 @@ extension Index {
             return """
                 \(time) BETWEEN ?1 AND ?2 AND (\(time), \(id), \(version).version) < (?2, ?3, ?4)
                     AND \(few ?? "1") AND \(isNewest || since == .min ? "1" : wasCurrent)
-                    AND \(query.skipsFirstVersions ? version + ".version > 1" : "1")
                 """
         }
         return try db.rows(select + " ORDER BY last_updated DESC, id DESC, version DESC", values)

@@ -31,6 +31,26 @@ import Testing
         try index.close()
     }
 
+    @Test func aRecordIsRevisedInEachPeriodWithOneOfItsLaterVersions() throws {
+        let folder = TestFolder()
+        let index = try Index.open(in: folder)
+        var fixture = IndexFixture(SeededGenerator(announcing: #function))
+        let batch = fixture.batch(300)
+        try index.apply(batch)
+        let times = batch.versions.map(\.lastUpdatedMs)
+        for _ in 0..<20 {
+            let type = fixture.pick(IndexFixture.types)
+            let ends = [fixture.pick(times), fixture.pick(times)].sorted()
+            let period = ends[0]...ends[1]
+            let expected = batch.versions.filter {
+                $0.type == type && $0.version > 1 && period.contains($0.lastUpdatedMs)
+            }
+            let found = try index.revised(type: type, in: period).map(\.record)
+            #expect(found.sorted() == Set(expected.map(\.record)).sorted())
+        }
+        try index.close()
+    }
+
     /// Whether versions are collected or walked, and whether pages end early or not.
     @Test(arguments: [false, true])
     func pagesHaveEachVersionOnceNewestFirst(tightPlanning: Bool) async throws {

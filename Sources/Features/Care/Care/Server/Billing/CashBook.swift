@@ -122,19 +122,8 @@ struct CashBook: CareHandler {
             unopened += entries.filter { $0.item.booked == nil }.map(\.found)
             if list.isComplete { return (entries.compactMap(\.item.booked), unopened) }
         }
-        var query = IndexHistoryQuery(
-            type: "Invoice", sinceMs: span.lowerBound, limit: IndexLimits.pageRowsMax, cursor: nil)
-        query.currentMs = Int64.min...span.upperBound
-        query.skipsFirstVersions = true
-        var invoices = [Identifier: FoundRecord]()
-        repeat {
-            let page = try records.index.history(query, in: .whole)
-            for (row, newest) in page.versions {
-                invoices[row.record] = newest
-            }
-            query.cursor = page.nextCursor
-        } while query.cursor != nil
-        return ([], Array(invoices.values))
+        let revised = try records.index.ask { try $0.revised(type: "Invoice", in: span) }
+        return ([], try revised.map { try records.index.found($0) })
     }
 
     /// The oldest first. A deletion takes none away.
