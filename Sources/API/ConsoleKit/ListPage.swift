@@ -117,8 +117,10 @@ extension HTML {
 
     /// The total of a list that has several pages, with links to the neighbouring ones.
     ///
-    /// - Parameter path: the list's address, with any other query parameters.
-    package mutating func pager(_ page: ListPage, at path: String) {
+    /// - Parameters:
+    ///   - path: the list's address, with any other query parameters.
+    ///   - search: the values of the form that the list answers, which are posted again.
+    package mutating func pager(_ page: ListPage, at path: String, search: FormValues? = nil) {
         guard page.places.count < page.total else { return }
         let link = path + (path.contains("?") ? "&" : "?") + page.parameter + "="
         let first = page.places.lowerBound + 1
@@ -127,13 +129,14 @@ extension HTML {
             page.isCounted
                 ? localized("Showing \(first) to \(last) of \(page.total).")
                 : localized("Showing \(first) to \(last)."), style: "quiet")
-        element("p", [("class", "buttons")]) { html in
-            if first > 1 {
-                html.linkButton(localized("Previous page"), link + "\(page.number - 1)")
-            }
-            if page.hasNext {
-                html.linkButton(localized("Next page"), link + "\(page.number + 1)")
-            }
+        func button(_ label: String, _ number: Int, _ html: inout HTML) {
+            guard let search else { return html.linkButton(label, link + "\(number)") }
+            html.postButton(label, action: link + "\(number)", repeating: search)
+        }
+        // A paragraph cannot hold a form.
+        element(search == nil ? "p" : "div", [("class", "buttons")]) { html in
+            if first > 1 { button(localized("Previous page"), page.number - 1, &html) }
+            if page.hasNext { button(localized("Next page"), page.number + 1, &html) }
         }
     }
 }

@@ -95,6 +95,16 @@ extension HTML {
         }
     }
 
+    /// A button that posts again what a form has posted.
+    mutating func postButton(_ label: String, action: String, repeating posted: FormValues) {
+        form(action, style: "inline", key: nil) { html in
+            for name in posted.values.keys.sorted() where name != FormValues.keyName {
+                for value in posted.list(name) { html.hidden(name, value) }
+            }
+            html.element("button", [("class", "plain")], label)
+        }
+    }
+
     mutating func hidden(_ name: String, _ value: String) {
         void("input", [("type", "hidden"), ("name", name), ("value", value)])
     }

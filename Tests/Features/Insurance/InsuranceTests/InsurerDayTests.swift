@@ -72,6 +72,12 @@ extension String {
             #expect(ids.allSatisfy { first.contains($0) != second.contains($0) })
             let earlier = try await stage.officer.page("/claims/\(ids[50])?earlier=3")
             #expect(earlier.section("earlier").contains("41 to 50 of 50"))
+
+            let search = ["words": "Reed"]
+            let found = try await find(search, stage)
+            #expect(found.has("1 to 50 of 51", #"action="/find-claims?page=2""#, #"value="Reed""#))
+            let rest = try await stage.officer.post("/find-claims?page=2", form: search).text
+            #expect(ids.allSatisfy { found.contains($0) != rest.section("found").contains($0) })
         }
     }
 

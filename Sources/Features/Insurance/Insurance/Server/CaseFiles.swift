@@ -270,6 +270,8 @@ enum InsuranceCall: String {
         let policy: String
         /// `nil` for all.
         var claim: String?
+        /// The last claim of the answer before, if that was full.
+        var after: String?
     }
 
     struct Objection: Codable {

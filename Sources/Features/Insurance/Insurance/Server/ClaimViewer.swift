@@ -223,11 +223,20 @@ struct ClaimViewer: InsurancePart {
         only claim: Identifier? = nil
     ) async throws -> [ClaimView] {
         guard let coverage = try source(of: policy, reader) else { return [] }
-        let question = InsuranceCall.PolicyClaims(policy: "\(id)", claim: claim.map { "\($0)" })
-        let views: [ClaimView] =
-            if claim == nil {
-                try await insurance.calls.askIfReachable(policy.insurer, .claims, question) ?? []
-            } else { try await insurance.calls.ask(policy.insurer, .claims, question) }
+        var question = InsuranceCall.PolicyClaims(policy: "\(id)", claim: claim.map { "\($0)" })
+        var views = [ClaimView]()
+        repeat {
+            let some: [ClaimView] =
+                if claim == nil {
+                    try await insurance.calls.askIfReachable(policy.insurer, .claims, question)
+                        ?? []
+                } else { try await insurance.calls.ask(policy.insurer, .claims, question) }
+            // An insurer with an earlier release repeats its first answer.
+            let known = Set(views.map(\.id))
+            let new = some.filter { !known.contains($0.id) }
+            views += new
+            question.after = new.count < Self.policyClaimsMax ? nil : new.last?.id
+        } while question.after != nil
         let decides = try await speaks(reader, for: coverage.data.subject)
         return views.map { view in
             var view = view
@@ -246,9 +255,11 @@ struct ClaimViewer: InsurancePart {
         let all = try await insurance.accountBook.account("\(policy)").claims.keys
             .filter { asked.claim == nil || asked.claim == "\($0)" }
             .compactMap { id in try state.overlay.insurance(id).map { (id, $0) } }
-            .filter { Identifier($0.1.member) != asker }.sorted { $0.1.sinceMs > $1.1.sinceMs }
+            .filter { Identifier($0.1.member) != asker }
+        let sorted = all.sorted { ($0.1.sinceMs, $0.0) > ($1.1.sinceMs, $1.0) }
+        let last = sorted.firstIndex { asked.after == "\($0.0)" } ?? -1
         var views = [ClaimView]()
-        for (id, entry) in all.prefix(Self.policyClaimsMax) {
+        for (id, entry) in sorted.dropFirst(last + 1) where views.count < Self.policyClaimsMax {
             guard let file = try await insurance.decider.file(id, entry) else { continue }
             var view = try view(id, entry, file)
             view.claim = Data(try view.resource.setting(["contained": nil]).bytes)

@@ -285,7 +285,7 @@ struct PolicyRegister: InsurancePart {
     }
 
     /// The newest policies that the caller may see.
-    func policies(_ reader: RecordReader, patient: String? = nil, limit: Int = 200) async throws
+    func policies(_ reader: RecordReader, patient: String? = nil, limit: Int = .max) async throws
         -> [PolicyView]
     {
         let ids =

@@ -34,8 +34,6 @@ struct ClaimListing: Sendable {
     var claims: [CaseEntry] = []
     /// By currency. Authorisations and estimates are not in them.
     var totals: [String: ClaimTotal] = [:]
-    /// Claims beyond `ClaimRegister.searchedMax`, which were neither searched nor summed.
-    var unopened = 0
     /// Claims whose file is erased, so that their patient and amounts are unknown.
     var erased = 0
 }
@@ -54,8 +52,6 @@ struct ClaimSearch {
 struct ClaimRegister: InsurancePart {
     let insurance: InsuranceService
 
-    /// Files that one search decrypts while somebody waits.
-    static let searchedMax = 5_000
     /// Bills about which a provider is asked in one call.
     private static let askedMax = 100
 
@@ -101,10 +97,7 @@ struct ClaimRegister: InsurancePart {
             return search.from ?? day <= day && day <= search.to ?? day
         }
         let words = IndexText.fold(search.words).split { $0.isWhitespace || $0 == "," }
-        let searched = Array(entries.prefix(Self.searchedMax))
-        var found = try await listing(searched, reader, matching: words)
-        found.unopened = entries.count - searched.count
-        return found
+        return try await listing(entries, reader, matching: words)
     }
 
     /// The other claims of a claim's patient, from any provider and under any of the patient's
@@ -142,11 +135,12 @@ struct ClaimRegister: InsurancePart {
     /// shown.
     private typealias Opened = (claim: CaseEntry, view: ClaimView)
 
-    private func open(_ entries: [CaseEntry], noting listing: inout ClaimListing) async throws
-        -> [Opened]
-    {
+    private func open(
+        _ entries: [CaseEntry], matching words: [Substring] = [], noting listing: inout ClaimListing
+    ) async throws -> [Opened] {
         var all = [Opened]()
         for (id, entry) in entries {
+            try Task.checkCancellation()
             guard let file = try await insurance.decider.file(id, entry) else {
                 listing.erased += 1
                 continue
@@ -154,7 +148,7 @@ struct ClaimRegister: InsurancePart {
             let bill = file.submission.claim.content
             var view = try insurance.viewer.view(id, entry, claim: bill, outcome: file.outcome)
             view.claim = Data()
-            all.append(((id, entry), view))
+            if view.has(words, inServices: true) { all.append(((id, entry), view)) }
         }
         return all
     }
@@ -163,9 +157,7 @@ struct ClaimRegister: InsurancePart {
         _ entries: [CaseEntry], _ reader: RecordReader, matching words: [Substring] = []
     ) async throws -> ClaimListing {
         var listing = ClaimListing()
-        var found = try await open(entries, noting: &listing).filter {
-            $0.view.has(words, inServices: true)
-        }
+        var found = try await open(entries, matching: words, noting: &listing)
         // A match on a withheld service would reveal it.
         let byService = found.filter { !$0.view.has(words, inServices: false) }.map(\.claim)
         for start in stride(from: 0, to: byService.count, by: Self.askedMax) {

@@ -9,6 +9,8 @@ struct ShownClaims: Sendable {
     fileprivate let count: Int
     /// Where the other pages are.
     fileprivate var part: (page: ListPage, path: String)?
+    /// The posted search that found it.
+    fileprivate var search: FormValues?
 }
 
 /// An officer's worklists, search and totals.
@@ -106,18 +108,16 @@ extension InsuranceHandler {
                 throw FormError("to", "Enter a day that is not before the first.")
             }
             let found = try await service.register.search(search, reader)
-            let shown = try await beginning(of: found)
+            var shown = try await paged(found, "page", at: form.action)
+            shown.search = values
             let items = try await items(shown.views)
             let count = Counted.text(found.claims.count, "claim")
-            let section: PageSection = { html in
+            let section: PageSection = { [shown] html in
                 html.element("search", [("class", "claim-search")]) {
                     form.write(&$0, draft: values)
                 }
                 html.section("\(count) found", id: "found") { html in
                     html.claims(shown, items, empty: "No claim matches.")
-                    if found.unopened > 0 {
-                        html.paragraph("Choose a status or dates to reach them.", style: "quiet")
-                    }
                     guard !search.words.isEmpty else { return }
                     html.paragraph("Withheld services are not searched.", style: "quiet")
                 }
@@ -170,20 +170,16 @@ extension HTML {
             paragraph(
                 "This list shows \(shown.views.count) of \(shown.count) claims.", style: "quiet")
         }
-        if let part = shown.part { pager(part.page, at: part.path) }
+        if let part = shown.part { pager(part.page, at: part.path, search: shown.search) }
         omissions(of: shown.listing)
     }
 
     /// Says what a list and its totals leave out.
     mutating func omissions(of listing: ClaimListing) {
-        let omitted = [
-            (listing.unopened, "since at most \(ClaimRegister.searchedMax) are read at once"),
-            (listing.erased, "whose records were erased"),
-        ]
-        for (count, reason) in omitted where count > 0 {
-            paragraph(
-                "The list and the totals leave out \(Counted.text(count, "claim")), \(reason).",
-                style: "quiet")
-        }
+        guard listing.erased > 0 else { return }
+        let count = Counted.text(listing.erased, "claim")
+        paragraph(
+            "The list and the totals leave out \(count), whose records were erased.", style: "quiet"
+        )
     }
 }
