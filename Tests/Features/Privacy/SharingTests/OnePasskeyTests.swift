@@ -52,6 +52,9 @@ import Testing
             try await ada.person.wait("/patients/ada/access-log", for: "Dr. Lee", "Clinic")
             let path = try await collectCode(as: ada.person, from: doctor)
             #expect(try await !network[0].administrator.get(path).shows("RX1"))
+            #expect(try await ada.person.page("/prescriptions?copies=0").contains(path))
+            #expect(try await !ada.person.page("/prescriptions?copies=1").contains(path))
+            #expect(try await ada.person.get("/prescriptions?copies=-1").status == 400)
             try await network.stop(clinic)
             #expect(try await ada.person.page("/prescriptions").contains("Clinic did not answer"))
         }

@@ -94,14 +94,23 @@ extension Issuer {
 extension PrescriptionHandler {
     private var accounts: Accounts { Accounts(node: node) }
 
-    /// The caller's prescriptions at other members, and a sentence for each member that is missing.
-    func connectedItems() async throws -> (items: [WorkItem], gaps: [String]) {
+    /// A page of the caller's prescriptions at other members, and a sentence for each member that
+    /// is missing.
+    ///
+    /// - Parameter start: how many of each account's copies to pass; `next` of the page before.
+    func connectedItems(from start: Int) async throws
+        -> (items: [WorkItem], gaps: [String], next: Int?)
+    {
+        var next: Int?
         var items: [WorkItem] = []
         var gaps: [String] = []
         var seen = Set<Identifier>()
         for account in try accounts.all(of: caller) {
-            let copies = try await copies(of: account).filter {
-                seen.insert($0.row.record).inserted
+            let rest = try self.copies(of: account).dropFirst(start)
+            if rest.count > Self.listMax { next = start + Self.listMax }
+            let copies = try await open(Array(rest.prefix(Self.listMax))).map(\.stored).filter {
+                try MedicationOrder(try $0.served()).quantity != nil
+                    && seen.insert($0.row.record).inserted
             }
             let ward = account.isWard ? try await Account.name(ofPatient: account.row, reader) : nil
             for member in Set(copies.compactMap { $0.sidecar.origin?.custodian }).sorted() {
@@ -115,7 +124,7 @@ extension PrescriptionHandler {
                 }
             }
         }
-        return (items, gaps)
+        return (items, gaps, next)
     }
 
     /// Why a member's codes are missing.
@@ -133,18 +142,14 @@ extension PrescriptionHandler {
             : localized("For the codes from \(name), connect it under Sharing.")
     }
 
-    /// The copies of an account's prescriptions that have a quantity: the open ones, and then the
-    /// newest of the others.
-    private func copies(of account: Account) async throws -> [StoredVersion] {
+    /// The copies of an account's orders: the open ones and then the others, each the newest first.
+    private func copies(of account: Account) throws -> [FoundRecord] {
         let own = IndexClause.subject(anyOf: try reader.combined(account.row.record).subjects)
         let isOpen = IndexClause.status(RecordStatus.openOrder)
-        let found = try [isOpen, .not(isOpen)].flatMap {
+        return try [isOpen, .not(isOpen)].flatMap {
             try reader.find(
                 "MedicationRequest", [own, $0], sort: .lastUpdatedDescending, limit: .max)
         }.filter { $0.data.share != nil }
-        return try await open(Array(found.prefix(Self.listMax))).map(\.stored).filter {
-            try MedicationOrder(try $0.served()).quantity != nil
-        }
     }
 
     /// A copy with its token, if it is of one of the caller's accounts; `nil` for anything else.

@@ -61,11 +61,9 @@ extension PrescriptionsFeature {
 /// The pages of prescribers and patients.
 extension PrescriptionHandler {
     func listPage() async throws -> Response {
-        try parameters.requireOnly(["after"])
+        try parameters.requireOnly(["after", "copies"])
         let recalls = try await recallAlerts()
-        let (found, cursor) = try prescribed(after: parameters.value("after"))
-        let items = try await items(found)
-        let connected = try await connectedItems()
+        let (items, gaps, next) = try await listed()
         let empty =
             caller.holds(.practitioner)
             ? localized(
@@ -78,12 +76,34 @@ extension PrescriptionHandler {
             )
         return await page(title: localized("Prescriptions")) { html in
             html.styleSheet("prescriptions.css")
-            for alert in recalls + connected.gaps { html.alert(alert) }
-            html.worklist(items + connected.items, empty: cursor == nil ? empty : "")
-            guard let cursor else { return }
-            html.buttonRow(
-                localized("Older prescriptions"), "?after=" + SearchLinks.encoded(cursor))
+            for alert in recalls + gaps { html.alert(alert) }
+            html.worklist(items, empty: next.isEmpty ? empty : "")
+            guard !next.isEmpty else { return }
+            html.buttonRow(localized("Older prescriptions"), "?" + next.joined(separator: "&"))
         }
+    }
+
+    /// A page of this member's prescriptions and of the copied ones, with the query parameters of
+    /// the next. A later page has a parameter for each of the two lists that has not ended.
+    private func listed() async throws -> (items: [WorkItem], gaps: [String], next: [String]) {
+        let after = try parameters.value("after")
+        let copies = try parameters.value("copies")
+        guard let start = Int(copies ?? "0"), start >= 0 else {
+            throw NodeError(.badRequest, "the parameter copies must be a number from 0")
+        }
+        var page = (items: [WorkItem](), gaps: [String](), next: [String]())
+        if after != nil || copies == nil {
+            let (found, cursor) = try prescribed(after: after)
+            page.items = try await items(found)
+            if let cursor { page.next.append("after=" + SearchLinks.encoded(cursor)) }
+        }
+        if copies != nil || after == nil {
+            let connected = try await connectedItems(from: start)
+            page.items += connected.items
+            page.gaps = connected.gaps
+            if let next = connected.next { page.next.append("copies=\(next)") }
+        }
+        return page
     }
 
     /// A page of the prescriptions for and by the caller, the newest first.
