@@ -164,6 +164,11 @@ extension Clinic {
             let second = try await clinic.clerk.get(Self.desk + "?visits=2")
             #expect(first.shows("1 to 50 of 55") && listed(second).contains("open"))
             #expect(listed(first).union(listed(second)).count == 55)
+
+            try await clinic.putAll(
+                (0..<54).map { ("Invoice", "u\($0)", invoice(for: "n\($0)", "issued")) })
+            let unpaid = try await clinic.clerk.get(Self.desk + "?unpaid=2")
+            #expect(unpaid.shows("51 to 54 of 54", "540.00 EUR"))
         }
     }
 

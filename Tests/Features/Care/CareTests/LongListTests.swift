@@ -93,6 +93,24 @@ import Testing
         }
     }
 
+    @Test func theOldestOfVeryManyVaccinationsIsListed() async throws {
+        try await Clinic.with { clinic in
+            func dose(_ id: String, _ vaccine: String, _ day: String) -> (String, String, String) {
+                let elements = """
+                    ,"patient":{"reference":"Patient/41"},"status":"completed",
+                    "vaccineCode":{"text":"\(vaccine)"},"occurrenceDateTime":"\(day)"
+                    """
+                return ("Immunization", id, elements)
+            }
+            try await clinic.putAll([dose("first", "Smallpox", "2020-01-01")])
+            for first in stride(from: 0, to: Soak.times(250, long: 1_000), by: 250) {
+                try await clinic.putAll(
+                    (first..<first + 250).map { dose("d\($0)", "Influenza", "2024-01-01") })
+            }
+            #expect(try await clinic.doctor.get("/care/patients/41/medicines").shows("Smallpox"))
+        }
+    }
+
     private func patients(in reply: TestReply) -> [Int] {
         reply.text.matches(of: /href="\/patients\/p(\d+)/).compactMap { Int($0.1) }
     }

@@ -73,16 +73,31 @@ struct CareReader: RouteHandler {
         return try await named.isReplaced ? localPatient(for: named) ?? named : named
     }
 
+    /// - Parameter limit: `.max` for all matches.
     func search(
         _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
     ) async throws -> [CareRecord] {
-        let page = try await searchPage(type, parameters, atMost: limit)
+        let pages =
+            limit == .max
+            ? try await searchPages(type, parameters)
+            : [try await searchPage(type, parameters, atMost: limit)]
         // Fail, because an incomplete list would be mistaken for a complete one.
-        guard page.unread.isEmpty else { throw Self.unreadable }
-        return try page.versions.map { try CareRecord($0, for: reader) }
+        guard pages.allSatisfy(\.unread.isEmpty) else { throw Self.unreadable }
+        return try pages.flatMap(\.versions).map { try CareRecord($0, for: reader) }
     }
 
-    func searchPage(
+    /// All pages of a search.
+    func searchPages(_ type: String, _ parameters: [(name: String, value: String)]) async throws
+        -> [SearchPage]
+    {
+        var pages = [try await searchPage(type, parameters)]
+        while let cursor = pages.last?.nextCursor {
+            pages.append(try await searchPage(type, parameters + [("_cursor", cursor)]))
+        }
+        return pages
+    }
+
+    private func searchPage(
         _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
     ) async throws -> SearchPage {
         let query = try SearchQuery(

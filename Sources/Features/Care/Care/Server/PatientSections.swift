@@ -105,7 +105,7 @@ struct PatientSections: CareHandler {
                 ("patient", patient.id), ("status", "booked"), ("date", "ge\(since)"),
                 ("_sort", "date"),
             ],
-            atMost: SearchQuery.countMax
+            atMost: .max
         ).map { found in
             let isManaged = care.may(CareRoles.reception) && !found.isCopy
             return WorkItem(
@@ -118,7 +118,7 @@ struct PatientSections: CareHandler {
             var seen: Set<String> = []
             let requests = try await care.search(
                 "ServiceRequest", RequestKind.open() + [("patient", patient.id)],
-                atMost: SearchQuery.countMax)
+                atMost: .max)
             // Of a requisition's requests, the one that the caller can answer.
             items += (requests.filter(RequestPage(care: care).isRecipient) + requests).filter {
                 seen.insert($0.isCopy ? $0.id : $0.requisition ?? $0.id).inserted

@@ -76,16 +76,6 @@ struct Worklists: CareHandler {
                 ? [] : [WorkItem(localized("There may be more"), path: "/care/schedule")])
     }
 
-    /// All pages of a search for ServiceRequests.
-    private func requestPages(_ criteria: Criteria) async throws -> [SearchPage] {
-        var pages = [try await care.searchPage("ServiceRequest", criteria)]
-        while let cursor = pages.last?.nextCursor {
-            pages.append(
-                try await care.searchPage("ServiceRequest", criteria + [("_cursor", cursor)]))
-        }
-        return pages
-    }
-
     private func received() async throws -> [(item: WorkItem, isWaiting: Bool)] {
         var requests: [CareRecord] = []
         var gap: String?
@@ -94,7 +84,7 @@ struct Worklists: CareHandler {
             (.referral, "\(Systems.member)|\(caller.member)"),
         ] {
             let criteria = RequestKind.open([kind]) + [("performer:identifier", performer)]
-            for page in try await requestPages(criteria) {
+            for page in try await care.searchPages("ServiceRequest", criteria) {
                 requests += try page.versions.map(CareRecord.init)
                 gap = gap ?? page.withheld?.message
                 if !page.unread.isEmpty { gap = CareReader.unreadable.message }
@@ -131,7 +121,8 @@ struct Worklists: CareHandler {
 
     /// One line for each requisition.
     private func sent() async throws -> [WorkItem] {
-        let pages = try await requestPages(
+        let pages = try await care.searchPages(
+            "ServiceRequest",
             RequestKind.open() + [care.staff.namingCaller("requester")])
         guard pages.allSatisfy(\.unread.isEmpty) else { throw CareReader.unreadable }
         let requests = try pages.flatMap(\.versions).map { try CareRecord($0, for: reader) }

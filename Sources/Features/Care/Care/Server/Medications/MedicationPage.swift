@@ -28,11 +28,11 @@ struct MedicationPage: CareHandler {
         let record = patient.stored.row.record
         let local = care.may(CareRoles.clinicians) ? try await care.localPatient(for: patient) : nil
         let list = try await MedicationList(of: record, in: reader, withPast: true)
-        let doses = try await care.searchPage(
-            "Immunization", [("patient", patient.id), ("_sort", "-date")],
-            atMost: SearchQuery.countMax)
+        let doses = try await care.searchPages(
+            "Immunization", [("patient", patient.id), ("_sort", "-date")])
         var gaps = try await reader.missing.members(asking: record).map { translated($0.sentence) }
-        if !list.unread.isEmpty || !doses.unread.isEmpty || reader.withheldCopies != nil {
+        let unreadDoses = doses.flatMap(\.unread)
+        if !list.unread.isEmpty || !unreadDoses.isEmpty || reader.withheldCopies != nil {
             gaps.append(localized("Some records cannot be read at the moment."))
         }
         if reader.rolesHide("MedicationRequest") {
@@ -49,7 +49,7 @@ struct MedicationPage: CareHandler {
             ),
             (
                 localized("Vaccinations"), "vaccinations",
-                try doses.versions.compactMap { try row($0, patient) }
+                try doses.flatMap(\.versions).compactMap { try row($0, patient) }
             ),
             (localized("History"), "history", try list.past.map { try row($0, patient, local) }),
         ]

@@ -156,7 +156,7 @@ struct GrowthChart {
 
 extension CareReader {
     /// A patient's valid measurements with one of some LOINC codes, the newest first.
-    func sizes(_ codes: [String], of patient: CareRecord, atMost limit: Int = listMax) async throws
+    func sizes(_ codes: [String], of patient: CareRecord, atMost limit: Int = .max) async throws
         -> [BodySize]
     {
         try await search(

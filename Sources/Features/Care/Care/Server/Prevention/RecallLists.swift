@@ -14,10 +14,9 @@ struct RecallLists: CareHandler {
     /// GET and POST /care/recalls
     func recallsPage() async throws -> Response {
         try requireNoQuery()
-        let lists = try await care.search("Group", [("code", Self.recallSystem + "|recall")]).filter
-        {
-            $0.json["active"]?.bool != false
-        }
+        let lists = try await care.search(
+            "Group", [("code", Self.recallSystem + "|recall")], atMost: .max
+        ).filter { $0.json["active"]?.bool != false }
         let fields = [
             Field("name", localized("Name of a new list"), isRequired: true),
             Field(

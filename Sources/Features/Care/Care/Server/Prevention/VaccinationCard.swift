@@ -39,7 +39,7 @@ struct VaccinationCard {
         today = care.dayNumber
         doses = try await care.search(
             "Immunization", [("patient", patient.id), ("status", "completed"), ("_sort", "date")],
-            atMost: SearchQuery.countMax
+            atMost: .max
         ).map { record in
             let codes = record.json.codes("vaccineCode", in: Vaccine.cvx)
             return Dose(
