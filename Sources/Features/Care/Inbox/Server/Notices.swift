@@ -7,7 +7,7 @@ extension Notice.Kind {
     static let more = Notice.Kind(
         "more",
         headline:
-            "There were more events than this list counts. The access log and the record have them all"
+            "There were more events than this list counts. See the access log and the record"
     ) { _ in "older reads, writes or shares are left out" }
 }
 
