@@ -8,7 +8,9 @@ import SQLite
 /// remaining clauses on a candidate without other reads. Texts and groups stand only there.
 enum IndexSchema {
     /// Each is recorded by its identifier.
-    private static let migrations = [(identifier: "6", sql: version6)]
+    private static let migrations = [
+        (identifier: "6", sql: version6), (identifier: "7", sql: version7),
+    ]
     /// The migrations of releases up to 0.7.0, whose tables `IndexConversion` replaces.
     static let earlierMigrations: Set<String> = ["1", "2", "3", "4", "5"]
 
@@ -101,5 +103,10 @@ enum IndexSchema {
             number INTEGER NOT NULL, forbids INTEGER NOT NULL, bytes BLOB NOT NULL);
         CREATE INDEX rules_by_source ON rules (source, subject);
         CREATE INDEX rules_that_forbid ON rules (forbids) WHERE forbids = 1;
+        """
+
+    /// Lets `Index.revised` skip the records that were written only once, such as imported ones.
+    private static let version7 = """
+        CREATE INDEX resources_revised ON resources (type, deleted, last_updated) WHERE version > 1;
         """
 }
