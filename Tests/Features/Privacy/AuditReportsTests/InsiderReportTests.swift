@@ -326,6 +326,12 @@ import Testing
             type: "Observation", id: "late", body: Array(body.utf8),
             WriteRequest(caller: try nurse.caller, reader: nil))
         #expect(try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000).isEmpty)
+        // Once the nurse's record belongs to another patient, it explains her reads no longer.
+        try await hospital.put("Patient", "42")
+        let moved = head + #""code":{"text":"x"},"subject":{"reference":"Patient/42"}}"#
+        _ = try await test.node.records.update(
+            type: "Observation", id: "late", body: Array(moved.utf8), test.request())
+        #expect(try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000) == report)
         try await test.stop()
     }
 }

@@ -3,8 +3,8 @@ import CairnKit
 /// Finds who wrote about a patient. Of a long chart it remembers the answer, and later reads only
 /// the records that changed. Only one review may use it at a time.
 final class ChartAuthors: Sendable {
-    /// By person, the days since 1970 on which they wrote.
-    typealias Days = [Identifier: Set<UInt64>]
+    /// By person, the days since 1970 on which they wrote, each with one of those records.
+    typealias Days = [Identifier: [UInt64: Identifier]]
 
     private struct Chart {
         let sinceMs: UInt64
@@ -27,13 +27,31 @@ final class ChartAuthors: Sendable {
     }
 
     private func note(_ changes: [FoundRecord]) {
-        charts.withLock { charts in
-            guard !charts.isEmpty else { return }
+        let touched = charts.withLock { charts in
+            var touched: [Identifier: Identifier] = [:]
             for found in changes where found.data.share == nil {
-                guard let subject = found.data.subject else { continue }
+                guard let subject = found.data.subject, charts[subject] != nil else { continue }
                 charts[subject]?.changed.insert(found.row.record)
+                touched[subject] = found.row.record
             }
+            return touched
         }
+        // An erasure takes the chart with it.
+        for (subject, record) in touched where (try? records.index.current(record: record)) == nil {
+            charts.withLock { $0[subject] = nil }
+        }
+    }
+
+    /// What is remembered of a chart, unless a record that it relies on went to another patient.
+    private func remembered(_ subject: Identifier, sinceMs: UInt64) throws -> Chart? {
+        guard let chart = charts.withLock({ $0[subject] }), let days = chart.days,
+            chart.sinceMs <= sinceMs
+        else { return nil }
+        let firstDay = UInt64(CivilDate.dayNumber(ms: sinceMs))
+        for (day, record) in days.values.joined() where day >= firstDay {
+            guard try records.index.subject(of: record) == subject else { return nil }
+        }
+        return chart
     }
 
     /// Who wrote versions about a patient since a time, and perhaps before it. Nobody here wrote
@@ -43,10 +61,9 @@ final class ChartAuthors: Sendable {
     func days(about subject: Identifier, sinceMs: UInt64, signers: inout [Digest: Identifier])
         throws -> Days
     {
-        let known = charts.withLock { $0[subject] }.flatMap {
-            $0.days != nil && $0.sinceMs <= sinceMs ? $0 : nil
-        }
+        let known = try remembered(subject, sinceMs: sinceMs)
         let fromMs = known?.sinceMs ?? sinceMs
+        if known == nil { charts.withLock { $0[subject] = nil } }
         if try known != nil || records.index.count(ofSubject: subject) >= Self.longFrom {
             charts.withLock { charts in
                 if known == nil, charts.count >= Self.chartsMax { charts.removeAll() }
@@ -56,7 +73,7 @@ final class ChartAuthors: Sendable {
             }
         }
         let unread =
-            try known.map { Array($0.changed) }
+            try known?.changed.filter { try records.index.subject(of: $0) == subject }.sorted()
             ?? records.index.found(ofSubject: subject).filter {
                 $0.data.share == nil && UInt64(clamping: $0.row.lastUpdatedMs) >= fromMs
             }.map(\.row.record)
@@ -69,7 +86,7 @@ final class ChartAuthors: Sendable {
                         ?? records.reader.written(place.transaction)?.intent.author
                 else { continue }
                 signers[place.transaction] = author
-                days[author, default: []].insert(UInt64(CivilDate.dayNumber(ms: atMs)))
+                days[author, default: [:]][UInt64(CivilDate.dayNumber(ms: atMs))] = record
             }
         }
         charts.withLock { $0[subject]?.days = days }

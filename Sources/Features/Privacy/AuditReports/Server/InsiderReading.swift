@@ -55,14 +55,20 @@ extension AccessControl {
         var care = Care(records, review.authors, firstDay: firstDay)
         var general: [Digest: Bool] = [:]
         let earlier = try log.count(beforeMs: sinceMs)
-        let listings = try review.review(fromDay: firstDay) { event in
+        let listings = try review.review(fromDay: firstDay) { read in
+            try care.isOf(read.subject, by: read.person, day: read.day)
+        } visit: { event in
             let failure = FailedLogIn(event)
             let reason = OpeningReason(event)
             var receipt = event
             try explain(&receipt)
-            let isOpen = try InsiderReport.mayReport(receipt) { try care.isOf($0, by: $1, day: $2) }
-            let isNeeded = isOpen || failure != nil || reason != nil
-            guard receipt.number > earlier else { return isNeeded }
+            var need = ReadReview.Need.never
+            let isOpen = try InsiderReport.mayReport(receipt) { subject, person, day in
+                need = .withoutCare
+                return try care.isOf(subject, by: person, day: day)
+            }
+            if isOpen || failure != nil || reason != nil { need = .always }
+            guard receipt.number > earlier else { return need }
             if let failure { findings.add(failure) }
             if let reason, let person = Identifier(receipt.person),
                 let subject = Identifier(receipt.subject)
@@ -70,7 +76,7 @@ extension AccessControl {
                 findings.openings[.init(person: person, subject: subject, reason: reason)] =
                     receipt.atMs
             }
-            guard isOpen else { return isNeeded }
+            guard isOpen else { return need }
             if receipt.rule == AccessStep.consent.rawValue, let id = Digest(receipt.basis) {
                 let isGeneral = try general[id] ?? isForAll(consent: id)
                 general[id] = isGeneral
@@ -81,9 +87,11 @@ extension AccessControl {
                 try receipt.rule == AccessStep.relationship.rawValue
                 && OpeningReason(receipt) == nil || isDeskWork(receipt)
             try report.add(receipt, isOnTeam: isOnTeam) { try care.isOf($0, by: $1, day: $2) }
-            return true
+            return need
         }
-        report.add(listings, fromDay: firstDay)
+        for event in try log.receipts(numbered: listings.events(fromDay: firstDay)) {
+            report.add(bulkListing: event)
+        }
         findings.openings = try findings.openings.filter { opening, lastMs in
             try opening.reason != .joined
                 || !hasRecordedCare(opening.person, of: opening.subject, sinceMs: lastMs)
@@ -160,14 +168,9 @@ extension AccessControl {
 
 /// Who had to do with whom: whoever treats a patient by name, or writes about them.
 private struct Care {
-    private struct Question: Hashable {
-        let subject, person: Identifier
-        let day: UInt64
-    }
-
     private let records: Records
     private let chartAuthors: ChartAuthors
-    private var answers: [Question: Bool] = [:]
+    private var answers: [DailyRead: Bool] = [:]
     private var evidence: InsiderEvidence { InsiderEvidence(records: records) }
     private let sinceMs: UInt64
     /// On which days who wrote about whom: by subject, then by person.
@@ -191,7 +194,7 @@ private struct Care {
 
     /// - Parameter day: since 1970, in UTC.
     mutating func isOf(_ subject: Identifier, by person: Identifier, day: UInt64) throws -> Bool {
-        let question = Question(subject: subject, person: person, day: day)
+        let question = DailyRead(subject: subject, person: person, day: day)
         if let known = answers[question] { return known }
         let answer = try findsCare(of: subject, by: person, day: day)
         answers[question] = answer
@@ -215,8 +218,8 @@ private struct Care {
             let found = try chartAuthors.days(about: subject, sinceMs: sinceMs, signers: &signers)
             authors[subject] = found
         }
-        let days = authors[subject]?[person] ?? []
-        return days.contains { max($0, day) - min($0, day) <= Care.days }
+        let days = authors[subject]?[person] ?? [:]
+        return days.keys.contains { max($0, day) - min($0, day) <= Care.days }
     }
 
     /// Whether a person was assigned to a place at which the patient was that day.

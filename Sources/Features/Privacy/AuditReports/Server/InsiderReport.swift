@@ -97,11 +97,10 @@ package struct InsiderReport: Sendable {
         }
     }
 
-    /// Adds the bulk listings from a day on, which is counted from 1970.
-    mutating func add(_ listings: BulkListings, fromDay first: UInt64) {
-        for (day, many) in listings.days where day >= first {
-            listed.found.merge(many.found) { $0.union($1) }
-        }
+    /// Adds an event that `BulkListings` has found.
+    mutating func add(bulkListing receipt: WireAccessReceipt) {
+        guard let pair = Pair(receipt) else { return }
+        listed.found[pair, default: []].insert(receipt.number)
     }
 
     /// Whether an opening or export may count in some report. One under a consent may, because the
@@ -212,9 +211,13 @@ package struct InsiderReport: Sendable {
     }
 }
 
-/// Who listed many patients, by day since 1970. Listings are too many to look at twice.
+/// Finds the events by which somebody listed many patients in a day. Listings are too many to look
+/// at twice. It outlives erasures, so it keeps no patient's id.
 struct BulkListings: Sendable {
-    fileprivate var days: [UInt64: Many] = [:]
+    /// By day since 1970, reader and the hash of a patient's id: the number of the first event.
+    private var counted: [UInt64: [Identifier: [Int: UInt64]]] = [:]
+    /// By day, the numbers of the events to report.
+    private var found: [UInt64: [UInt64]] = [:]
 
     init() {}
 
@@ -223,14 +226,28 @@ struct BulkListings: Sendable {
         guard let (pair, kind, day) = InsiderReport.read(in: receipt), kind == .listing else {
             return
         }
-        if days[day] == nil {
+        if counted[day] == nil {
             // Around midnight, the events of two days alternate.
-            for earlier in days.keys.filter({ $0 + 1 < day }) { days[earlier]?.forgetCounts() }
+            counted = counted.filter { $0.key + 1 >= day }
         }
-        days[day, default: Many(least: InsiderReport.listedMin)].add(pair, receipt.number, on: day)
+        let patient = pair.subject.hashValue
+        let count = counted[day]?[pair.person]?.count ?? 0
+        guard count < InsiderReport.listedMin, counted[day]?[pair.person]?[patient] == nil else {
+            return
+        }
+        counted[day, default: [:]][pair.person, default: [:]][patient] = receipt.number
+        guard count + 1 == InsiderReport.listedMin, let events = counted[day]?[pair.person] else {
+            return
+        }
+        found[day, default: []] += events.values.sorted().prefix(InsiderReport.namedMax)
     }
 
-    mutating func forget(before day: UInt64) { days = days.filter { $0.key >= day } }
+    /// The numbers of the events that were found from a day on, in ascending order.
+    func events(fromDay first: UInt64) -> [UInt64] {
+        found.filter { $0.key >= first }.flatMap(\.value).sorted()
+    }
+
+    mutating func forget(before day: UInt64) { found = found.filter { $0.key >= day } }
 }
 
 private struct Pair: Hashable {
@@ -256,9 +273,6 @@ private struct Many {
     var found: [Pair: Set<UInt64>] = [:]
 
     init(least: Int) { self.least = least }
-
-    /// Keeps only what was found.
-    mutating func forgetCounts() { days = [:] }
 
     mutating func add(_ pair: Pair, _ receipt: UInt64, on number: UInt64) {
         let isMany = days[pair.person, default: Day()].add(

@@ -1,14 +1,41 @@
 import CairnKit
 
-/// Remembers which audit events the insider report still needs, so that a report reads only those
-/// and the events since the last review. It reviews the log each hour, and keeps nothing on disk.
+/// A person's reads about a patient on one day, which care explains either all or not at all.
+struct DailyRead: Hashable {
+    let subject, person: Identifier
+    /// Since 1970, in UTC.
+    let day: UInt64
+}
+
+extension DailyRead {
+    /// `nil` if the audit event has no person or no patient.
+    fileprivate init?(_ event: WireAccessReceipt) {
+        guard let subject = Identifier(event.subject), let person = Identifier(event.person)
+        else { return nil }
+        self.init(
+            subject: subject, person: person, day: UInt64(CivilDate.dayNumber(ms: event.atMs)))
+    }
+}
+
+/// Remembers the numbers of the audit events that the insider report may still need, so that a
+/// report reads only those and the events since the last review. It reviews the log each hour, and
+/// keeps nothing on disk.
 final class ReadReview: BackgroundWorker {
+    /// When later reviews must visit an event again.
+    enum Need {
+        case never, always
+        /// Once the records no longer show the care that explains it.
+        case withoutCare
+    }
+
     private struct Progress {
         /// The events after the first number, up to the second, have been reviewed.
         var after: UInt64 = 0
         var last: UInt64 = 0
-        /// The numbers of those that a report needs, in ascending order.
+        /// The numbers of those that a report needs.
         var needed: [UInt64] = []
+        /// The numbers of those that care explains, in one group for each `DailyRead`.
+        var explained: [[UInt64]] = []
         var listings = BulkListings()
     }
 
@@ -51,11 +78,12 @@ final class ReadReview: BackgroundWorker {
     ///
     /// - Parameters:
     ///   - day: since 1970, in UTC.
-    ///   - isNeeded: whether later reviews must visit the event again.
+    ///   - isExplained: whether the reader's care of the patient explains reads.
     /// - Returns: the bulk listings of at least these days.
-    func review(fromDay day: UInt64, isNeeded: (WireAccessReceipt) throws -> Bool) throws
-        -> BulkListings
-    {
+    func review(
+        fromDay day: UInt64, isExplained: (DailyRead) throws -> Bool,
+        visit: (WireAccessReceipt) throws -> Need
+    ) throws -> BulkListings {
         let log = access.log
         let today = UInt64(CivilDate.dayNumber(ms: access.clock()))
         let oldestDay = min(day, today - min(today, Self.days.upperBound))
@@ -69,22 +97,58 @@ final class ReadReview: BackgroundWorker {
                 needed: known.needed.filter { $0 > oldest && $0 <= start },
                 listings: known.listings)
             next.listings.forget(before: oldestDay)
-            try review(after: start, through: known.after, into: &next, isNeeded)
-            let again = known.needed.filter { $0 > start }
-            for first in stride(from: 0, to: again.count, by: Self.eventsAtOnce) {
-                let numbers = Array(again[first...].prefix(Self.eventsAtOnce))
-                next.needed += try log.receipts(numbered: numbers).filter(isNeeded).map(\.number)
+            var again = known.needed.filter { $0 > start }
+            var explained: [DailyRead: [UInt64]] = [:]
+            // Records may have changed, so one event of each group is judged again.
+            var groups: [UInt64: [UInt64]] = [:]
+            for group in known.explained {
+                guard let last = group.max(), last > oldest else { continue }
+                if last > start { groups[last] = group } else { next.explained.append(group) }
             }
-            try review(after: known.last, through: next.last, into: &next, isNeeded)
+            try forEach(numbered: groups.keys.sorted()) { event in
+                let group = groups[event.number, default: []]
+                if let read = DailyRead(event), try isExplained(read) {
+                    explained[read, default: []] += group
+                } else {
+                    next.needed += group.filter { $0 > oldest && $0 <= start }
+                    again += group.filter { $0 > start }
+                }
+            }
+            func note(_ event: WireAccessReceipt, _ need: Need) {
+                if need == .always { next.needed.append(event.number) }
+                if need == .withoutCare, let read = DailyRead(event) {
+                    explained[read, default: []].append(event.number)
+                }
+            }
+            try forEach(after: start, through: known.after) { event in
+                next.listings.add(event)
+                note(event, try visit(event))
+            }
+            try forEach(numbered: again.sorted()) { note($0, try visit($0)) }
+            try forEach(after: known.last, through: next.last) { event in
+                next.listings.add(event)
+                note(event, try visit(event))
+            }
+            next.explained += explained.values
             progress = next
             return next.listings
         }
     }
 
-    /// Reviews a range of events for the first time.
-    private func review(
-        after start: UInt64, through end: UInt64, into progress: inout Progress,
-        _ isNeeded: (WireAccessReceipt) throws -> Bool
+    /// Visits the events with these numbers, which must ascend.
+    private func forEach(numbered numbers: [UInt64], _ visit: (WireAccessReceipt) throws -> Void)
+        throws
+    {
+        for first in stride(from: 0, to: numbers.count, by: Self.eventsAtOnce) {
+            try Task.checkCancellation()
+            let some = Array(numbers[first...].prefix(Self.eventsAtOnce))
+            for event in try access.log.receipts(numbered: some) { try visit(event) }
+        }
+    }
+
+    /// Visits the events of this member's readers in a range.
+    private func forEach(
+        after start: UInt64, through end: UInt64, _ visit: (WireAccessReceipt) throws -> Void
     ) throws {
         var last = start
         while last < end {
@@ -96,8 +160,7 @@ final class ReadReview: BackgroundWorker {
             }
             // What is read at another member, its own officers look at.
             for event in events where Identifier(event.member) == access.member {
-                progress.listings.add(event)
-                if try isNeeded(event) { progress.needed.append(event.number) }
+                try visit(event)
             }
             last = newest.number
         }
