@@ -196,7 +196,8 @@ package struct RecordReader: Sendable {
                         row, for: .rule, isDecided: true, room: room)
                     guard try isShown(stored, of: found, isAudited: false) else { continue }
                 }
-            } catch let error as NodeError where error.isOfOne(since: start) {
+            } catch let error as NodeError where error.code == .gone || error.isOfOne(since: start)
+            {
                 areDecided = false
             }
             visible.append(row)
