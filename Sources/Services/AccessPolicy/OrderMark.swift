@@ -1,6 +1,7 @@
 package import FHIR
 package import LedgerCore
 import NodeSupport
+package import RecordStore
 package import SearchIndex
 
 /// An internal index entry on the newest version of each order and result, with its write time and
