@@ -83,7 +83,9 @@ import Testing
             late["again"] = "yes"
             for _ in 0..<2 { try await doctor.save(path, late) }
             #expect(try await doctor.find("DocumentReference").count == 2)
-            #expect(try await doctor.find("MedicationRequest").count == 3)
+            // Records that share an identifier may be taken for duplicates.
+            let keys = try await doctor.find("MedicationRequest").flatMap(\.identifiers)
+            #expect(keys.count == 3 && Set(keys.map(\.value)).count == 3)
         }
     }
 

@@ -6,11 +6,12 @@ import Terminology
 /// A consultation's entries, checked against the chart and against each other.
 ///
 /// Each prescription has its own signature, and so its own transaction. Every record carries a key
-/// of its form and row, so that signing again after a failure saves only what is missing. It also
-/// carries a key of the form alone, which tells a second tab that its draft was signed.
+/// of its form and row, so that signing again after a failure saves only what is missing. The keys
+/// of one form begin alike, which tells a second tab that its draft was signed.
 struct Basket {
     private static let keySystem = "urn:cairn:consultation-entry"
-    private static let formSystem = "urn:cairn:consultation"
+    /// Hex digits for the form in a key, and as many for the row.
+    private static let keyPartCount = 32
     private static let types = [
         "Condition", "DocumentReference", "MedicationRequest", "ServiceRequest",
     ]
@@ -71,16 +72,20 @@ struct Basket {
     static func signedCount(of form: FormValues, in scope: CareRecord, _ index: RecordIndex) throws
         -> Int
     {
-        guard let key = formKey(of: form, in: scope) else { return 0 }
+        guard form.idempotencyKey != nil else { return 0 }
         let clause = IndexClause.token(
-            parameter: "identifier", anyOf: [.exact(system: formSystem, code: key)])
+            parameter: "identifier", anyOf: [.prefix(formKey(of: form, in: scope))])
         return try types.flatMap {
             try index.rows(IndexQuery(type: $0, clauses: [clause], limit: .max), in: .whole)
         }.count
     }
 
-    private static func formKey(of form: FormValues, in scope: CareRecord) -> String? {
-        form.idempotencyKey.map { Digest.sha256(Array("\(scope.id) \($0)".utf8)).description }
+    private static func formKey(of form: FormValues, in scope: CareRecord) -> String {
+        keyPart([scope.id, form.idempotencyKey ?? ""])
+    }
+
+    private static func keyPart(_ texts: [String]) -> String {
+        String(Digest.sha256(Array("\(texts)".utf8)).description.prefix(keyPartCount))
     }
 
     /// The note describes the other entries, so it gets their sensitivity labels.
@@ -171,14 +176,11 @@ struct Basket {
             [$0.key] + $0.value
         }
         let all = [scope.id, typed.idempotencyKey ?? "", prefix] + parts
-        return Digest.sha256(Array("\(all)".utf8)).description
+        return Self.formKey(of: typed, in: scope) + Self.keyPart(all)
     }
 
     private func identifier(_ prefix: String) -> [JSONObject] {
-        let form = Self.formKey(of: typed, in: scope).map {
-            JSONObject.identifier(Self.formSystem, $0)
-        }
-        return [JSONObject.identifier(Self.keySystem, key(prefix)), form].compactMap(\.self)
+        [.identifier(Self.keySystem, key(prefix))]
     }
 
     private func elements(_ prefix: String) -> JSONObject {
