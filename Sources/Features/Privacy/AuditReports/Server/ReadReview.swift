@@ -42,7 +42,7 @@ final class ReadReview: BackgroundWorker {
     /// Days that one report goes back: a month at most.
     static let days: ClosedRange<UInt64> = 1...31
     static let daysUsual: UInt64 = 7
-    private static let pause = Duration.seconds(3_600)
+    private static let pause = Duration.hours(1)
     /// Events that are in memory at once.
     private static let eventsAtOnce = 4_096
 

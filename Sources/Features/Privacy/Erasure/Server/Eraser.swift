@@ -215,8 +215,8 @@ package final class Eraser: Sendable {
     }
 
     /// Erasures come before the ends of shares, so that a certificate's receipt names the copies
-    /// of a share that ended because of the erasure. A pending erasure follows the new ones, because
-    /// it may be waiting for the removal of a draft.
+    /// of a share that ended because of the erasure. A pending erasure follows the new ones,
+    /// because it may be waiting for the removal of a draft.
     private func due() -> [Digest] {
         let all = state.withLock {
             $0.waiting.subtracting($0.elsewhere).sorted() + $0.elsewhere.sorted()
