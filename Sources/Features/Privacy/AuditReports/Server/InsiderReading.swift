@@ -96,15 +96,7 @@ extension AccessControl {
             try opening.reason != .joined
                 || !hasRecordedCare(opening.person, of: opening.subject, sinceMs: lastMs)
         }
-        let evidence = InsiderEvidence(records: records)
-        var staff: [Identifier: InsiderReport.Party] = [:]
-        var patients: [Identifier: InsiderReport.Party] = [:]
-        for (person, subject) in report.unexplained {
-            if staff[person] == nil { staff[person] = try await evidence.party(ofPerson: person) }
-            if patients[subject] == nil {
-                patients[subject] = try await evidence.party(ofSubject: subject)
-            }
-        }
+        let (staff, patients) = try await parties(in: report)
         // Old visits are read for those alone who would be named: most reads are a mere glance.
         var asked: Set<[Identifier]> = []
         while true {
@@ -118,6 +110,22 @@ extension AccessControl {
                 report.explain(one.person, one.subject)
             }
         }
+    }
+
+    /// The readers and the patients of the reads that nothing explains.
+    private func parties(in report: InsiderReport) async throws -> (
+        staff: [Identifier: InsiderReport.Party], patients: [Identifier: InsiderReport.Party]
+    ) {
+        let evidence = InsiderEvidence(records: records)
+        var staff: [Identifier: InsiderReport.Party] = [:]
+        var patients: [Identifier: InsiderReport.Party] = [:]
+        for (person, subject) in report.unexplained {
+            if staff[person] == nil { staff[person] = try await evidence.party(ofPerson: person) }
+            if patients[subject] == nil {
+                patients[subject] = try await evidence.party(ofSubject: subject)
+            }
+        }
+        return (staff, patients)
     }
 
     /// Gives a read the rule of an order or a consent if its basis explains as much.
