@@ -7,10 +7,22 @@ package struct ErasedVersions {
     /// By erasure, as the ledger knows it.
     package var known: [Digest: [ErasurePlan.Version]] = [:]
     /// Locators erased after the backup from which this node was restored.
-    var restored: Set<Identifier> = []
+    package var restored: Set<Identifier> = []
+    /// The records of these locators.
+    package var restoredRecords: Set<Identifier> = []
 }
 
 extension Indexer {
+    /// Reads which versions and records a restore has left out.
+    package func loadRestored(from receipts: ReceiptFolder) throws {
+        let locators = try receipts.readRestored()
+        let records = try receipts.readRestoredRecords()
+        erased.withLock { erased in
+            erased.restored = locators
+            erased.restoredRecords = records
+        }
+    }
+
     /// The locators that a transaction wrote, without those erased since.
     ///
     /// Versions that this node just wrote need no ledger lookup. Others are being replayed, as in
@@ -41,6 +53,7 @@ extension Indexer {
     /// ones, which concurrent writes of the same id also compete for.
     func reservations(for text: String, _ ids: (String) -> [Digest]) throws -> [Digest] {
         let own = ids(text)
+        let erasedSinceBackup = erased.withLock { $0.restoredRecords }
         guard !erasedSinceBackup.isEmpty else { return own }
         for id in own {
             guard let held = try state.claim(id, of: member, nowMs: 0),

@@ -55,8 +55,11 @@ package struct ReceiptFolder: Sendable {
         }
     }
 
-    private var restored: String { path + "/restored" }
-    private var restoredRecords: String { path + "/restored-records" }
+    /// The files of `keepRestored`: the locators, and the records.
+    package static let restoredNames = ["restored", "restored-records"]
+
+    private var restored: String { "\(path)/\(Self.restoredNames[0])" }
+    private var restoredRecords: String { "\(path)/\(Self.restoredNames[1])" }
 
     /// Adds to what was erased after the restored backup, whose ledger lacks those erasures.
     package func keepRestored(locators: Set<Identifier>, records: Set<Identifier>) throws {

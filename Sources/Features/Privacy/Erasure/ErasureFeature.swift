@@ -41,7 +41,8 @@ extension ErasureFeature: StoreOwner {
 extension ErasureFeature: BackupParticipant {
     package static let backupFolders = [
         BackupFolder("erasures") {
-            $0 != BackupPlaces.removalsName && !$0.hasSuffix(FileSystem.draftSuffix)
+            ![BackupPlaces.removalsName, ReceiptFolder.movedName].contains($0)
+                && !$0.hasSuffix(FileSystem.draftSuffix)
         }
     ]
 

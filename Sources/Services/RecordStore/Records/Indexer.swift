@@ -15,8 +15,6 @@ package final class Indexer: Sendable {
     let state: LedgerState
     let expected = Mutex<[Identifier: IndexedVersion]>([:])
     package let erased = Mutex(ErasedVersions())
-    /// Records erased after the backup from which this node was restored.
-    let erasedSinceBackup: Set<Identifier>
     package let changes = PatientChanges()
     package let grown = GrownLabels()
     /// Set where the member has several nodes.
@@ -31,10 +29,7 @@ package final class Indexer: Sendable {
         self.vault = vault
         member = identity.member
         self.state = state
-        let receipts = ReceiptFolder(path: directory.erasures)
-        erasedSinceBackup = try receipts.readRestoredRecords()
-        let restored = try receipts.readRestored()
-        erased.withLock { $0.restored = restored }
+        try loadRestored(from: ReceiptFolder(path: directory.erasures))
     }
 
     /// Caches versions that were submitted and will be published soon.

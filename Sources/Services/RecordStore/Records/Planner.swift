@@ -4,6 +4,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Synchronization
 import Vault
 import struct LedgerCore.Digest
 
@@ -139,7 +140,7 @@ package struct Planner {
         // An erased record's id must not be reused.
         if let record = Identifier(hex: id) {
             if let erasure = try state.erasure(of: record) { throw NodeError(erased: erasure) }
-            if indexer.erasedSinceBackup.contains(record) {
+            if indexer.erased.withLock({ $0.restoredRecords.contains(record) }) {
                 throw LedgerProblem.error("record-erased")
             }
         }

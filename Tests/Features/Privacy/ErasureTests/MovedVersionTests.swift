@@ -35,12 +35,14 @@ import Testing
                 try await officer.wait("/erasures/\(id)", for: "Download the certificate")
                 return try await officer.page("/api/v1/erasures/\(id)/outcome")
             }
+            try await hospital.put("Condition", "late", #","subject":{"reference":"Patient/ada"}"#)
             let folder = try TestFolder()
             _ = try await BackupWriter(
                 of: hospital.directory, to: folder.path + "/backup", keys: folder.path + "/keys",
                 features: Installation.current, clock: { TestNode.clock() }
             ).run(passphrase: "long", cost: .minimum)
-            #expect(try await outcome(ofErasing: "ada").contains("versions of 2 moved records"))
+            try await hospital.put("Condition", "late", #","subject":{"reference":"Patient/ben"}"#)
+            #expect(try await outcome(ofErasing: "ada").contains("versions of 3 moved records"))
             let second = try await outcome(ofErasing: "cy")
             #expect(!second.contains("earlier versions"))
             #expect(second.contains("cairn erase \(joint.record)"))
@@ -69,6 +71,13 @@ import Testing
             return withheld
         }
         #expect(try await withheldVersions() == [1])
+        // This one was moved after the backup.
+        #expect(try records.index.found(type: "Condition", fhirID: "late") == nil)
+        let late =
+            #"{"resourceType":"Condition","id":"late","subject":{"reference":"Patient/ben"}}"#
+        let entered = try await records.update(
+            type: "Condition", id: "late", body: Array(late.utf8), restored.request())
+        #expect(entered.effect == .created)
         // Her id is free again, for somebody who inherits nothing of hers.
         let body = Array(#"{"resourceType":"Patient","id":"ada"}"#.utf8)
         let made = try await records.update(

@@ -130,6 +130,7 @@ extension ReplicaGroup {
                 follower.progress.withLock { $0.purged = FeedPlace(next: now.next, height: height) }
                 if now.receiptsNs != receiptsNs {
                     try await follower.compare(.receipts, with: link)
+                    try parts.withLock { $0 }?.eraser.leaveOutRestored()
                     try parts.withLock { $0 }?.eraser.tellBackups()
                 }
                 receiptsNs = now.receiptsNs

@@ -59,6 +59,7 @@ struct Tables: Sendable {
     }
 
     private static func isReceipt(_ name: String) -> Bool {
+        if ReceiptFolder.restoredNames.contains(name) { return true }
         let parts = name.split(separator: ".").map(String.init)
         return parts.count == 2 && Digest(hex: parts[0]) != nil
             && (["receipt", "certificate"].contains(parts[1]) || Identifier(hex: parts[1]) != nil)

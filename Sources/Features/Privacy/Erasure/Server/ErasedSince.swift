@@ -21,14 +21,17 @@ package struct ErasedSince {
         for name in try FileSystem.names(in: folder) {
             for receipt in try self.receipts("\(folder)/\(name)") {
                 // Another member's receipt lists none of this node's versions.
-                guard let read = receipt.unchecked, read.node == node, let id = Digest(read.erasure)
-                else { continue }
+                guard let read = receipt.unchecked, read.node == node else { continue }
                 guard own.contains(where: { (try? receipt.read(key: $0)) != nil }) else {
                     throw NodeError(
                         .conflict,
                         "the erasure receipt \(folder)/\(name) is signed with a newer node key "
                             + "than this key backup contains",
                         hint: "use a newer key backup; otherwise erased records would be restored")
+                }
+                guard let id = Digest(read.erasure) else {
+                    try ReceiptFolder(movedIn: draft).keep(receipt, receipt.digest)
+                    continue
                 }
                 // The ledger may already reference this receipt, in blocks that the backup lacks.
                 try receipts.keep(receipt, id)

@@ -49,7 +49,7 @@ package final class Eraser: Sendable {
 
     /// Versions of erased records that the index does not have.
     private var missed: [Digest: [ErasurePlan.Version]] { indexer.erased.withLock { $0.known } }
-    private let indexer: Indexer
+    let indexer: Indexer
 
     private static let pauseMs = 20
     private static let retryMs = 5_000
@@ -74,6 +74,7 @@ package final class Eraser: Sendable {
         clock = context.clock
         receipts = ReceiptFolder(path: directory.erasures)
         state = Watched(State(height: engine.head.tip.height))
+        try leaveOutRestored()
         try findWaiting()
         for id in missed.keys.sorted() {
             guard let erasure = try reader.state.erasure(id) else { continue }
@@ -255,6 +256,7 @@ package final class Eraser: Sendable {
         try await removeBytes(of: work)
         CrashPoint.afterLettingGo.pass()
         if isAwaited {
+            try await noteMovedVersions(of: erasure, id)
             try await confirmErased(id)
             if let outbox = indexer.queue as? Outbox,
                 try outbox.keepsErased(
