@@ -53,6 +53,9 @@ struct EscrowTests {
         try await stage.set()
         let copy = stage.nodes.folder.path + "/copy"
         try await backup(stage, to: copy)
+        try await TwoNodes.eventually("all have only the backup's log") {
+            try stage.files.state()?.settled == 3
+        }
         let before = try #require(try stage.files.state())
         let locator = try stage.owner.records.row(named: "Patient/\(erased)", type: nil).locator
         let log = try #require(try stage.deposits(0).first { $0.hasSuffix(".rows") })
