@@ -41,7 +41,8 @@ extension Index {
             }
             let revised = try names.number(.parameter, SearchEntry.revisionParameter, db)
             for type in try listedTypes(of: subject, postings) {
-                try takeLatest(PostingKey.subject(subject).name(type))
+                // The keys of deleted records sort after these, whatever their age.
+                try takeLatest(PostingKey.subject(subject).name(type).name(0))
                 if let revised {
                     let tokens = PostingKey(.token, type, revised, IndexNames.none)
                     try takeLatest(tokens.textPrefix(subject.description.utf8))
