@@ -61,16 +61,19 @@ struct ChartResults {
         try await readReports()
         do {
             let found = try await unacknowledged
-            critical = try found?.results.map(line) ?? []
+            for (stored, path) in found?.results ?? [] {
+                let next = try await line(stored, path: path)
+                critical.append(next)
+            }
             if found?.isComplete == false { isIncomplete = true }
         } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
             isIncomplete = true
         }
     }
 
-    private func line(_ stored: StoredVersion, path: String) throws -> Critical {
+    private func line(_ stored: StoredVersion, path: String) async throws -> Critical {
         let reading = Reading(resource: try stored.parsed())
-        let values = try Measurement.all(in: [stored], Cultures(reader.access.services), interpret)
+        let values = try await Measurement.all(in: [stored], reader, interpret).values
             .filter { $0.interpretation.level == .critical }
             .map { value in
                 [
@@ -153,10 +156,9 @@ struct ChartResults {
         let (rows, hasOlder) = try reader.compartment(patient).latest(
             types: ["Observation"], where: filters, atMost: limit)
         let (versions, unread) = try await reader.readable(rows)
-        if unread > 0 { isIncomplete = true }
-        return (
-            try Measurement.all(in: versions, Cultures(reader.access.services), interpret), hasOlder
-        )
+        let measured = try await Measurement.all(in: versions, reader, interpret)
+        if unread + measured.unread > 0 { isIncomplete = true }
+        return (measured.values, hasOlder)
     }
 
     /// Whether any range shown is the catalogue's.

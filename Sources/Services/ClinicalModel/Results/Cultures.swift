@@ -29,6 +29,15 @@ package struct Cultures: Sendable {
 
     package init(_ services: FeatureServices) { sources = services.all((any IsolateSource).self) }
 
+    /// Whether an Observation says how an organism responds to a drug.
+    package static func isSusceptibility(_ result: JSONView) -> Bool {
+        result["interpretation"]?.hasCode(susceptibilities) == true
+    }
+
+    func isolate(of result: JSONView) -> Isolate? {
+        sources.lazy.compactMap { $0.isolate(of: result) }.first
+    }
+
     /// By a susceptibility's reference: the organism that it derives from or is a member of, if
     /// that is among the resources. A panel may stand between them.
     package func organisms(among resources: some Sequence<(key: String, value: JSONView)>)
@@ -41,15 +50,13 @@ package struct Cultures: Sendable {
         for (reference, resource) in resources {
             findings[reference] =
                 resource["valueCodeableConcept"]?.concept ?? resource["valueString"]?.filled
-            isolates[reference] = sources.lazy.compactMap { $0.isolate(of: resource) }.first
+            isolates[reference] = isolate(of: resource)
             if let source = resource.references("derivedFrom").first?.literal {
                 parents[reference] = source
             }
             for member in resource.references("hasMember").compactMap(\.literal)
             where parents[member] == nil { parents[member] = reference }
-            if resource["interpretation"]?.hasCode(Self.susceptibilities) == true {
-                tests.append(reference)
-            }
+            if Self.isSusceptibility(resource) { tests.append(reference) }
         }
         let others = Dictionary(grouping: Set(isolates.keys).subtracting(tests)) { isolates[$0] }
         return tests.reduce(into: [:]) { all, test in

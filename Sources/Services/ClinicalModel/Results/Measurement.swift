@@ -1,7 +1,7 @@
-package import FHIR
+import FHIR
 import LedgerCore
 import Localization
-package import RecordStore
+import RecordStore
 
 /// One value of an Observation, or a blood pressure's two, as the chart shows it.
 package struct Measurement {
@@ -59,15 +59,14 @@ package struct Measurement {
     }
 
     /// The values of Observations, newest first, and of simultaneous ones the gravest.
-    package static func all(
-        in versions: [StoredVersion], _ cultures: Cultures,
+    ///
+    /// - Parameter parents: as `Cultures.organisms(among:)` gives them.
+    static func all(
+        in observations: some Sequence<(StoredVersion, JSONView)>, parents: [String: String],
         _ interpret: (JSONView) -> Interpretation
-    ) throws -> [Measurement] {
+    ) -> [Measurement] {
         var all = [Measurement]()
-        let resources = try versions.map { try $0.parsed() }
-        let parents = cultures.organisms(
-            among: zip(versions, resources).map { ($0.row.reference, $1) })
-        for (stored, resource) in zip(versions, resources) {
+        for (stored, resource) in observations {
             let whole = interpret(resource)
             if let mean = mean(resource, stored, whole) {
                 all.append(mean)

@@ -27,6 +27,7 @@ import Testing
             try await stage.limitGuardians()
             try await stage.leaveUnanswered()
             try await stage.compareUnlikeValues()
+            try await stage.hospital.expectOrganismsOfAnOldCulture(of: stage.ada, id: "ada")
             try await stage.blockTheStaff()
         }
     }

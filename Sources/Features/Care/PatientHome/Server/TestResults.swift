@@ -54,7 +54,6 @@ struct TestResults {
 
     private let account: Account
     private let reader: RecordReader
-    private let cultures: Cultures
     private let interpret: (JSONView) -> Interpretation
 
     /// The query parameter that asks for a page of a history.
@@ -73,7 +72,6 @@ struct TestResults {
         let interpreter = handler.services.all((any ResultSource).self).first?.interpreter
         self.account = account
         reader = try handler.reader
-        cultures = Cultures(reader.access.services)
         interpret = { interpreter?.interpret($0, patient: patient) ?? Interpretation() }
     }
 
@@ -102,15 +100,28 @@ struct TestResults {
             }.map(\.row)
         }
         var seen = Set<Identifier>()
-        all = try await results(
-            in: rows.filter { $0.lastUpdatedMs >= sinceMs && seen.insert($0.record).inserted })
+        func isNew(_ row: VersionRow) -> Bool {
+            row.lastUpdatedMs >= sinceMs && seen.insert(row.record).inserted
+        }
+        var versions = try await read(rows.filter(isNew))
+        // A drug's latest susceptibility is about only one of the organisms that it was tested on.
+        let drugs = try versions.map { try $0.parsed() }.filter(Cultures.isSusceptibility)
+            .flatMap { $0.codes("code") }
+        if hasOlder, !drugs.isEmpty {
+            let others = try chart.latest(
+                types: ["Observation"], where: [.codes("code", Set(drugs).sorted())],
+                atMost: Self.recordsMax)
+            versions += try await read(others.rows.filter(isNew))
+        }
+        all = try await results(in: versions)
     }
 
     /// The requested page of all tests and reports.
     init(historyOf account: Account, _ patient: JSONView, _ handler: HomeHandler) async throws {
         try self.init(account, patient, handler)
         let rows = try history(Self.types, CodeFilter(Self.isTest), handler)
-        all = try await results(in: rows)
+        let versions = try await read(rows)
+        all = try await results(in: versions)
     }
 
     /// One Observation, and the requested page of the values with its code.
@@ -124,7 +135,7 @@ struct TestResults {
             ? .codes("category", ["vital-signs"], negated: true) : .codes("code", codes)
         let rows = try history(["Observation"], filter, handler)
         let others = try await read(rows.filter { $0.record != stored.row.record })
-        all = try values(in: [stored] + others)
+        all = try await values(in: [stored] + others)
     }
 
     /// The latest value of each test, all reports, and what was corrected or withdrawn.
@@ -176,21 +187,20 @@ struct TestResults {
 
     private mutating func read(_ rows: [VersionRow]) async throws -> [StoredVersion] {
         let (versions, unread) = try await reader.readable(rows)
-        hasUnread = unread > 0
+        if unread > 0 { hasUnread = true }
         return versions
     }
 
-    private mutating func results(in rows: [VersionRow]) async throws -> [TestResult] {
-        let versions = try await read(rows)
-        return try (values(in: versions) + versions.compactMap(report)).sorted {
-            $0.timeMs > $1.timeMs
-        }
+    private mutating func results(in versions: [StoredVersion]) async throws -> [TestResult] {
+        let measured = try await values(in: versions)
+        return try (measured + versions.compactMap(report)).sorted { $0.timeMs > $1.timeMs }
     }
 
-    private func values(in versions: [StoredVersion]) throws -> [TestResult] {
-        try Measurement.all(
-            in: versions.filter { $0.row.type == "Observation" }, cultures, interpret
-        ).map {
+    private mutating func values(in versions: [StoredVersion]) async throws -> [TestResult] {
+        let measured = try await Measurement.all(
+            in: versions.filter { $0.row.type == "Observation" }, reader, interpret)
+        if measured.unread > 0 { hasUnread = true }
+        return measured.values.map {
             TestResult(
                 title: $0.title, path: "\(account.path)/test-results/\($0.reference)",
                 status: $0.status, timeMs: $0.timeMs,
