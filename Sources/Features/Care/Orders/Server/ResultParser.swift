@@ -23,17 +23,26 @@ struct ResultParser {
         return row
     }
 
+    /// Without the Patient, the sender's flag and the limits for all ages still apply.
+    mutating func open(patient row: VersionRow?) async {
+        guard let row, patients[row] == nil else { return }
+        do {
+            patients[row] = try await records.open(row, for: .rule, isDecided: true).parsed()
+        } catch {
+            FailureLog.note("reading a result's patient", error)
+        }
+    }
+
+    /// What `RangeSubject` takes from a Patient that was opened.
+    func sexAndBirth(of row: VersionRow?) -> [String?] {
+        let patient = row.flatMap { patients[$0] }
+        return [patient?["gender"]?.string, patient?["birthDate"]?.string]
+    }
+
     mutating func part(_ stored: StoredVersion) async throws -> ResultPart {
         let resource = try stored.parsed()
         let row = try row(ofPatient: resource.reference("subject")?.id(ofType: "Patient"))
-        if let row, patients[row] == nil {
-            // Without the Patient, the sender's flag and the limits for all ages still apply.
-            do {
-                patients[row] = try await records.open(row, for: .rule, isDecided: true).parsed()
-            } catch {
-                FailureLog.note("reading a result's patient", error)
-            }
-        }
+        await open(patient: row)
         let subject = RangeSubject(row.flatMap { patients[$0] }, of: resource)
         let (flag, interpretation) = catalogue.assess(resource, subject)
         return ResultPart(

@@ -35,7 +35,8 @@ final class FillRule: WorklistRule {
 
     func follows(_ change: FoundRecord) -> Bool {
         let row = change.row
-        return row.type == "MedicationRequest" || row.type == "Patient" && row.version > 1
+        return row.type == "MedicationRequest"
+            || row.type == "Patient" && row.version > 1 && change.mayChange(["deceased"])
     }
 
     /// A Patient's death ends her prescriptions.

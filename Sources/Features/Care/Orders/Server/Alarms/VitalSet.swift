@@ -79,7 +79,8 @@ final class SignCache: Sendable {
         let locator: Identifier
         /// The Patient whose age and sex were used.
         let patientID: String?
-        let patientVersion: UInt32?
+        var patientVersion: UInt32?
+        let sexAndBirth: [String?]
         let catalogue: Digest
         let signs: VitalSet.Signs
     }
@@ -106,17 +107,24 @@ final class SignCache: Sendable {
     func signs(of row: VersionRow, _ parser: inout ResultParser, _ access: AccessControl)
         async throws -> VitalSet.Signs?
     {
-        if let known = entries.withLock({ $0[row.record] }), known.locator == row.locator,
-            known.catalogue == parser.catalogue.digest,
-            try parser.row(ofPatient: known.patientID)?.version == known.patientVersion
+        if var known = entries.withLock({ $0[row.record] }), known.locator == row.locator,
+            known.catalogue == parser.catalogue.digest
         {
-            return known.signs
+            let patient = try parser.row(ofPatient: known.patientID)
+            if patient?.version == known.patientVersion { return known.signs }
+            await parser.open(patient: patient)
+            if parser.sexAndBirth(of: patient) == known.sexAndBirth {
+                known.patientVersion = patient?.version
+                entries.withLock { [known] in $0[row.record] = known }
+                return known.signs
+            }
         }
         guard let stored = await open(row, access) else { return nil }
         let part = try await parser.part(stored)
+        let patient = try parser.row(ofPatient: part.patientID)
         let entry = Entry(
-            locator: row.locator, patientID: part.patientID,
-            patientVersion: try parser.row(ofPatient: part.patientID)?.version,
+            locator: row.locator, patientID: part.patientID, patientVersion: patient?.version,
+            sexAndBirth: parser.sexAndBirth(of: patient),
             catalogue: parser.catalogue.digest, signs: VitalSet.Signs(part, parser.catalogue))
         entries.withLock { entries in
             if entries.count >= Self.entriesMax { entries = [:] }
