@@ -293,17 +293,29 @@ private struct Ward {
         try await officer.setPolicy()
         let inbox = try await doctor.get("/inbox")
         #expect(inbox.shows(path) && !inbox.shows(words))
+
+        try await officer.setPolicy(restricting: .all)
+        #expect(try await officer.get("/inbox").shows(words))
+        let glass = try await doctor.byOwnKey.post(
+            "/api/v1/emergencies", form: ["identifier": "Patient/41", "reason": "unconscious"])
+        try #require(glass.status / 100 == 2, "\(glass.text)")
+        #expect(try await doctor.get("/inbox").shows(path))
+        #expect(try await !officer.get("/inbox").shows(words))
+        try await doctor.save(path + "/acknowledge", ["seen": doctor.get(path).value("seen")])
+        #expect(try await !doctor.get("/inbox").shows(path))
     }
 
     /// The index finds the latest writes, also of the oldest records, as the whole chart has them.
     func expectLastWritten(_ random: inout SeededGenerator) async throws {
         try await write([("Observation/n1", potassium(4.2))])
         _ = try await doctor.send("DELETE", "/fhir/Observation/n2")
+        try await network.pass(ms: 1_000)
+        try await write([("Observation/last", potassium(4.2))])
         let index = site.node.access.records.index
         let subject = try #require(try index.found(type: "Patient", fhirID: "41")?.data.subject)
         let times = try index.found(ofSubject: subject).map(\.row.lastUpdatedMs).sorted(by: >)
         for limit in [1, 2, Int.random(in: 3...times.count, using: &random), times.count + 1] {
-            let sinceMs = times.randomElement(using: &random) ?? 0
+            let sinceMs = limit == 2 ? times[0] : times.randomElement(using: &random) ?? 0
             let found = try index.lastWritten(about: subject, sinceMs: sinceMs, limit: limit)
             let expected = Array(times.filter { $0 >= sinceMs }.prefix(limit))
             #expect(found.map(\.row.lastUpdatedMs) == expected)

@@ -75,7 +75,8 @@ final class WithheldResults: RecordNoticeSource {
         let doctors = holders(of: .practitioner)
         let officers = holders(of: .privacyOfficer)
         var items = [Item]()
-        for (records, sinceMs, requester) in unread {
+        // Where there is no doctor, nothing is withheld from one. Such alarms escalate as usual.
+        for (records, sinceMs, requester) in unread where !doctors.isEmpty || requester != nil {
             let isRead = try doctors.contains {
                 try access.listener($0, .treat)?.ignoringLease.mayRead(all: records) == true
             }
