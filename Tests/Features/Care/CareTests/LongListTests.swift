@@ -30,6 +30,10 @@ import Testing
             try await register(count, with: "Condition", clinic) { _ in
                 #""code":{"coding":[{"system":"http://hl7.org/fhir/sid/icd-10","code":"E11.9"}]}"#
             }
+            // Those without a name come first.
+            for (id, family) in [("p0", "Young"), ("p1", "Évora")] {
+                try await clinic.site.put("Patient", id, #","name":[{"family":"\#(family)"}]"#)
+            }
             let list = try await clinic.nurse.save(
                 "/care/recalls",
                 ["name": "Diabetes", "with": "diabetes", "without": "HbA1c", "months": "6"])
@@ -39,7 +43,7 @@ import Testing
                 #expect(reply.shows("can read: \(count)"))
                 listed += patients(in: reply)
             }
-            #expect(listed.sorted() == Array(0..<count))
+            #expect(listed.sorted() == Array(0..<count) && listed.suffix(2) == [1, 0])
         }
     }
 

@@ -13,8 +13,8 @@ struct CashDesk: CareHandler {
 
     /// The lock under which entries are added and days are closed.
     static let turn = "cash"
-    /// The visits that one page of the earlier ones looks through.
-    private static let examinedMax = 500
+    /// The visits that one page of the earlier ones looks through. Each takes a query.
+    private static let examinedMax = 250
 
     /// The oldest first, without an access decision.
     func bills(_ invoices: [FoundRecord]) async throws -> [Bill] {
@@ -137,7 +137,7 @@ struct CashDesk: CareHandler {
         for _ in 0..<Self.examinedMax / ListPage.rowsMax {
             let part = try records.index.page([query], in: .whole)
             found += try part.found.map(\.row).filter { visit in
-                try !listed.contains(visit.record) && list.rule.billedMs(visit) == nil
+                try !listed.contains(visit.record) && !list.rule.isBilled(visit)
                     && records.index.ask { try $0.holds(UnbilledVisits.closed, for: visit.record) }
             }
             query.cursor = part.nextCursor

@@ -99,11 +99,16 @@ struct UnbilledVisits: WorklistRule {
 
     /// When a visit's last invoice was issued, apart from cancelled ones.
     func billedMs(_ visit: VersionRow) throws -> Int64? {
+        try invoices(for: visit).map { try createdMs($0.row) }.max()
+    }
+
+    func isBilled(_ visit: VersionRow) throws -> Bool { try !invoices(for: visit).isEmpty }
+
+    private func invoices(for visit: VersionRow) throws -> [FoundRecord] {
         let named = TokenMatch.exact(system: InvoiceMark.visit, code: visit.fhirID)
         return try index.ownRecords(
             "Invoice",
-            [.token(parameter: "identifier", anyOf: [named]), .status(["issued", "balanced"])]
-        ).map { try createdMs($0.row) }.max()
+            [.token(parameter: "identifier", anyOf: [named]), .status(["issued", "balanced"])])
     }
 
     /// The tests, medicines and procedures that were added to a visit after a time.

@@ -11,7 +11,13 @@ struct RecallPage: CareHandler {
         self.care = care
     }
 
-    private typealias Line = (match: DiagnosisGroup.Match, cause: VersionRow, cells: [Cell])
+    private struct Line {
+        let match: DiagnosisGroup.Match
+        let cause: CareRecord
+        let patient: VersionRow
+        /// All parts of the name, folded, with the family name first.
+        let name: String
+    }
     private typealias Rows = [DiagnosisGroup.Match: (cells: [[Cell]], page: ListPage)]
 
     /// Of one page, which is printed and worked through.
@@ -126,44 +132,78 @@ struct RecallPage: CareHandler {
         let causes = Dictionary(grouping: candidates, by: \.data.subject)
         let results = Dictionary(
             grouping: try await reader.list(matching: done), by: \.data.subject)
-        var lines = [String: Line]()
+        var lines = [Identifier: Line]()
         for case (let subject?, let found) in causes {
+            guard let row = try records.index.records(ofSubject: subject, type: "Patient").first,
+                let (patient, name) = try await livingPatient(for: row)
+            else { continue }
             let cause = try await best(of: found) { record in
                 guard let group else { return .coded }
                 return group.match(record.json, hasWords: worded.contains(record.stored.row.record))
             }
-            guard let cause,
-                let row = try records.index.records(ofSubject: subject, type: "Patient").first,
-                let named = try await care.resolve(row.reference),
-                let patient = try await care.localPatient(for: named), !patient.isDeceased,
-                cause.match <= lines[patient.name + patient.id]?.match ?? .other
-            else { continue }
+            guard let cause, cause.match <= lines[patient.record]?.match ?? .other else { continue }
             let tests = try reader.combined(row.record).subjects.flatMap { results[$0] ?? [] }
             guard try await best(of: tests, by: { _ in .coded }) == nil else { continue }
-            let phone = patient.json.items("telecom").first { $0["system"]?.string == "phone" }
-            lines[patient.name + patient.id] = (
-                cause.match, cause.record.stored.row,
-                [
-                    .link(patient.nameAndBirth, "/patients/\(patient.id)"),
-                    .text(cause.record.reading.shownTitle), .text(phone?["value"]?.string),
-                    .link(localized("Book"), EntryForm.appointment.path(patient.id)),
-                ]
-            )
+            lines[patient.record] = Line(
+                match: cause.match, cause: cause.record, patient: patient, name: name)
         }
-        return (try pages(of: lines.sorted { $0.key < $1.key }.map(\.value)), causes.count)
+        let all = lines.values.sorted {
+            ($0.name, $0.patient.fhirID) < ($1.name, $1.patient.fhirID)
+        }
+        return (try await pages(of: all), causes.count)
     }
 
-    /// The requested page of each table.
-    private func pages(of lines: [Line]) throws -> Rows {
+    /// This member's Patient in use for a Patient, with the name to sort by; `nil` if it is hidden
+    /// or deceased. The index tells this, except for a copy or a replaced one.
+    private func livingPatient(for row: VersionRow) async throws -> (VersionRow, String)? {
+        guard let found = try reader.referenced(type: row.type, id: row.fhirID) else { return nil }
+        var patient = row
+        var entries = try records.index.ask { try $0.entries(row.record) }
+        if found.data.share != nil || ReplacedMark.isIn(entries) {
+            guard let named = try await care.resolve(row.reference),
+                let local = try await care.localPatient(for: named)
+            else { return nil }
+            patient = local.stored.row
+            entries = try records.index.ask { try $0.entries(local.stored.row.record) }
+        }
+        guard try !reader.access.isDeceased(patient.record) else { return nil }
+        let parts = ["family", "given", "name"].flatMap { parameter in
+            entries.compactMap { entry -> String? in
+                guard entry.parameter == parameter, case .string(let text) = entry.value else {
+                    return nil
+                }
+                return text
+            }
+        }
+        return (patient, IndexText.fold(parts.joined(separator: " ")))
+    }
+
+    /// The requested page of each table. Only its Patients are opened.
+    private func pages(of lines: [Line]) async throws -> Rows {
         var rows = Rows()
         for (match, all) in Dictionary(grouping: lines, by: \.match) {
             let name =
                 match == .coded ? "page" : match == .possible ? "page-possible" : "page-others"
             let (shown, page) = try listPage(of: all, name, size: Self.rowsMax)
-            for line in shown { try reader.noteRecalled(by: line.cause) }
-            rows[match] = (shown.map(\.cells), page)
+            var table = [[Cell]]()
+            for line in shown { table.append(try await cells(of: line)) }
+            rows[match] = (table, page)
         }
         return rows
+    }
+
+    private func cells(of line: Line) async throws -> [Cell] {
+        guard let patient = try await care.resolve(line.patient.reference) else {
+            let gap = localized("Some records cannot be read at the moment.")
+            return [.text(gap), .text(nil), .text(nil), .text(nil)]
+        }
+        try reader.noteRecalled(by: line.cause.stored.row)
+        let phone = patient.json.items("telecom").first { $0["system"]?.string == "phone" }
+        return [
+            .link(patient.nameAndBirth, "/patients/\(patient.id)"),
+            .text(line.cause.reading.shownTitle), .text(phone?["value"]?.string),
+            .link(localized("Book"), EntryForm.appointment.path(patient.id)),
+        ]
     }
 
     /// The record that matches best, of those that hold.
