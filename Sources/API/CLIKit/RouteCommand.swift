@@ -53,6 +53,7 @@ package struct PrintedCall {
     fileprivate let request: ClientRequest
     fileprivate let nothing: String?
     fileprivate let lines: ([UInt8]) throws -> [String]
+    fileprivate var notice: ([UInt8]) throws -> String? = { _ in nil }
     fileprivate var retryHint: String?
 
     /// Replaces the error's hint if the server fails or is unreachable, when the request may or
@@ -74,6 +75,20 @@ extension APICall {
         PrintedCall(request: request, nothing: nothing, lines: { try lines(decode($0)) })
     }
 
+    /// The same for one page of a list. Standard error then says how to get the next page.
+    ///
+    /// - Parameter next: the response's value for the command's `--after` option, if it has one.
+    package func printing(
+        nothing: String, next: @escaping (Answer) -> String?,
+        _ lines: @escaping (Answer) throws -> [String]
+    ) -> PrintedCall {
+        var call = printing(nothing: nothing, lines)
+        call.notice = { body in
+            next(try decode(body)).map { "there may be more: repeat with --after \($0)" }
+        }
+        return call
+    }
+
     /// Prints the response's fields as `name: value` lines.
     package func printingFields() -> PrintedCall {
         APICall<JSONView>.untyped(request).printing { AnswerPrinting.lines($0, indent: 0) }
@@ -85,7 +100,12 @@ extension ServerOptions {
     package func show(_ call: PrintedCall, _ output: OutputOptions) async throws {
         do {
             let raw = APICall(request: call.request) { $0 }
-            try await show(raw, output, nothing: call.nothing, call.lines)
+            var notice: String?
+            try await show(raw, output, nothing: call.nothing) { body in
+                notice = try call.notice(body)
+                return try call.lines(body)
+            }
+            if let notice { Output.error(TerminalText.escaped(notice) + "\n") }
         } catch let error as ClientError where CommandFailure(error).exit == .server {
             guard let hint = call.retryHint else { throw error }
             throw CommandFailure(.server, error.code, error.message, hint: hint)

@@ -84,10 +84,15 @@ extension RouteHandler {
     package func listPage<Row>(
         _ parameter: String, size: Int = ListPage.rowsMax, first: (Int) throws -> [Row]
     ) throws -> (rows: [Row], page: ListPage) {
-        let wanted = min(try pageNumber(parameter), Int(Int32.max)) * size + 1
+        let wanted = try rowsNeeded(for: parameter, size: size)
         var part = try listPage(of: first(wanted), parameter, size: size)
         part.page.isCounted = part.page.total < wanted
         return part
+    }
+
+    /// How many rows from a list's beginning fill the requested page, and show that more follow.
+    package func rowsNeeded(for parameter: String, size: Int = ListPage.rowsMax) throws -> Int {
+        min(try pageNumber(parameter), Int(Int32.max)) * size + 1
     }
 
     private func pageNumber(_ parameter: String) throws -> Int {

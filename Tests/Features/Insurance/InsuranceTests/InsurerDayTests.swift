@@ -46,6 +46,7 @@ extension String {
     @Test func anOfficerFindsQuestionsAndPaysClaims() async throws {
         try await Stage.with { stage in
             let claims = try await submit(stage)
+            try await listInPages(stage)
             for step in [listAndSearch, askAndAnswer, withholdAnswers, pay, withholdServices] {
                 try await requireListsFollowTheLedger(stage)
                 try await step(claims, stage)
@@ -78,7 +79,47 @@ extension String {
             #expect(found.has("1 to 50 of 51", #"action="/find-claims?page=2""#, #"value="Reed""#))
             let rest = try await stage.officer.post("/find-claims?page=2", form: search).text
             #expect(ids.allSatisfy { found.contains($0) != rest.section("found").contains($0) })
+            try await searchBeyondOneStep(after: ids, stage)
         }
+    }
+
+    private func searchBeyondOneStep(after earlier: [String], _ stage: Stage) async throws {
+        var ids = earlier
+        for number in ids.count...100 {
+            let line = Stage.line("C\(number)", "10", on: "2025-03-02")
+            ids.append(try await stage.submit(Stage.claim(line)).id)
+        }
+        try await stage.network.agree()
+        for search in [[:], ["words": "Reed"]] {
+            var pages = [String]()
+            for page in 1...3 {
+                let reply = try await stage.officer.post("/find-claims?page=\(page)", form: search)
+                pages.append(reply.text.section("found"))
+            }
+            #expect(pages[0].has("Showing 1 to 50.") && !pages[0].has("Totals"))
+            #expect(pages[2].has("101 to 101 of 101"))
+            #expect(ids.allSatisfy { id in pages.count { $0.contains(id) } == 1 })
+        }
+        #expect(try await find(["totals": "yes"], stage).has("101 claims found", "1350.00 USD"))
+    }
+
+    /// Following `next` gives the same as one long page.
+    private func listInPages(_ stage: Stage) async throws {
+        for person in [stage.officer, stage.clerk, stage.patient] {
+            for (name, count) in [("claims", 2), ("policies", 1)] {
+                let whole = try await person.get("/api/v1/\(name)").json
+                var listed = [String?]()
+                var after: String? = ""
+                while let query = after, listed.count <= whole.items(name).count {
+                    let page = try await person.get("/api/v1/\(name)?count=\(count)" + query).json
+                    listed += page.items(name).map { $0.at("id") }
+                    after = page.at("next").map { "&after=" + $0 }
+                }
+                #expect(!listed.isEmpty && listed == whole.items(name).map { $0.at("id") })
+                #expect(whole.at("next") == nil)
+            }
+        }
+        #expect(try await stage.officer.get("/api/v1/claims?after=x").status == 400)
     }
 
     private func requireListsFollowTheLedger(_ stage: Stage) async throws {

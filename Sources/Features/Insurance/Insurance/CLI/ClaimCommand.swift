@@ -102,12 +102,13 @@ struct ClaimCommand: ParsableCommand {
         var status: String?
         @Option(help: "Only this Patient's.") var patient: String?
         @Option(help: "The most to list, up to 1000.") var count = 100
+        @Option(help: "Continue an earlier list, which printed this value.") var after: String?
 
         func call() throws -> PrintedCall {
             let call = try InsuranceRoutes.claims.call(query: [
-                "status": status, "patient": patient, "count": "\(count)",
+                "status": status, "patient": patient, "count": "\(count)", "after": after,
             ])
-            return call.printing(nothing: "no claims") { $0.claims.map(line) }
+            return call.printing(nothing: "no claims", next: \.next) { $0.claims.map(line) }
         }
     }
 

@@ -104,12 +104,13 @@ struct PolicyCommand: ParsableCommand {
 
         @Option(help: "Only this Patient's.") var patient: String?
         @Option(help: "The most to list, up to 1000.") var count = 100
+        @Option(help: "Continue an earlier list, which printed this value.") var after: String?
 
         func call() throws -> PrintedCall {
             let call = try InsuranceRoutes.policies.call(query: [
-                "patient": patient, "count": "\(count)",
+                "patient": patient, "count": "\(count)", "after": after,
             ])
-            return call.printing(nothing: "no policies") { list in
+            return call.printing(nothing: "no policies", next: \.next) { list in
                 list.policies.map {
                     columns(
                         $0.id, $0.status.rawValue, $0.patient, $0.reference, $0.insurer, $0.plan,

@@ -31,17 +31,38 @@ struct CaseStage: Hashable, Sendable {
     }
 }
 
+/// The position of a claim or policy in lists, which never changes. Newer ones are greater.
+struct CasePlace: Comparable, Sendable {
+    let sinceMs: UInt64
+    let id: Identifier
+
+    /// The form that the API's `next` and `after` have.
+    var cursor: String { "\(sinceMs)-\(id)" }
+
+    static func < (one: CasePlace, other: CasePlace) -> Bool {
+        (one.sinceMs, one.id) < (other.sinceMs, other.id)
+    }
+
+    /// Whether a list has it after a position; after `nil` it has all.
+    func follows(_ place: CasePlace?) -> Bool { place.map { self < $0 } ?? true }
+}
+
+extension CasePlace {
+    init(_ one: CaseEntry) { self.init(sinceMs: one.entry.sinceMs, id: one.id) }
+
+    init?(cursor: String) {
+        let parts = cursor.split(separator: "-")
+        guard parts.count == 2, let sinceMs = UInt64(parts[0]),
+            let id = Identifier(hex: String(parts[1]))
+        else { return nil }
+        self.init(sinceMs: sinceMs, id: id)
+    }
+}
+
 /// The ids of this member's claims and policies by their stage, so that a list reads only its own
 /// entries. It is read from the ledger when it is first asked, and then follows the blocks.
 final class CaseIndex: BlockObserver {
-    private struct Key: Comparable {
-        let sinceMs: UInt64
-        let id: Identifier
-
-        static func < (one: Key, other: Key) -> Bool {
-            (one.sinceMs, one.id) < (other.sinceMs, other.id)
-        }
-    }
+    private typealias Key = CasePlace
     /// Each the oldest first.
     private typealias Stages = [CaseStage: [Key]]
 
@@ -82,6 +103,13 @@ final class CaseIndex: BlockObserver {
             \.id)
     }
 
+    /// The same for those at some positions.
+    func ids(at isInRange: (CasePlace) -> Bool, where isWanted: (CaseStage) -> Bool) throws
+        -> [Identifier]
+    {
+        try lists(where: isWanted).joined().filter(isInRange).sorted(by: >).map(\.id)
+    }
+
     private func lists(where isWanted: (CaseStage) -> Bool) throws -> [[Key]] {
         try stages.withLock { stages in
             let known = try stages ?? read()
@@ -106,4 +134,9 @@ final class CaseIndex: BlockObserver {
         else { return nil }
         return (Key(sinceMs: entry.sinceMs, id: id), CaseStage(entry, at: member))
     }
+}
+
+extension ClaimView {
+    /// `nil` only if another member has sent a malformed id.
+    var place: CasePlace? { Identifier(hex: id).map { CasePlace(sinceMs: submittedMs, id: $0) } }
 }

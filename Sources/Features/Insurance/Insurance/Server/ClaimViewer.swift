@@ -130,7 +130,7 @@ struct ClaimViewer: InsurancePart {
                     Identifier(entry.record) == row.record
                 else { return nil }
                 return (id, entry)
-            }.sorted { $0.entry.sinceMs > $1.entry.sinceMs }
+            }.sorted { CasePlace($0) > CasePlace($1) }
     }
 
     /// The patients that a list is about; `nil` for all that the caller's roles reach.
@@ -147,15 +147,16 @@ struct ClaimViewer: InsurancePart {
     /// - Parameters:
     ///   - subjects: `nil` for all patients.
     ///   - status: empty for all.
+    ///   - last: the last claim of the page before.
     func claims(
         _ reader: RecordReader, about subjects: Set<Identifier>?, status: Set<ClaimStatus>,
-        limit: Int
+        after last: CasePlace? = nil, limit: Int
     ) async throws -> [ClaimView] {
         let ids =
             try subjects.map { subjects in
-                try entries(about: subjects, isPolicy: false)
+                try entries(about: subjects, isPolicy: false).filter { CasePlace($0).follows(last) }
                     .filter { status.isEmpty || status.contains(ClaimStatus($0.entry)) }.map(\.id)
-            } ?? insurance.cases.ids { $0.isClaim(status) }
+            } ?? insurance.cases.ids(at: { $0.follows(last) }, where: { $0.isClaim(status) })
         var views = [ClaimView]()
         var rest = ids[...]
         while views.count < limit, !rest.isEmpty {
@@ -172,7 +173,9 @@ struct ClaimViewer: InsurancePart {
                 !known.contains($0.id) && (status.isEmpty || status.contains($0.status))
             }
         }
-        return Array(views.sorted { $0.submittedMs > $1.submittedMs }.prefix(limit))
+        let placed = views.compactMap { view in view.place.map { (place: $0, view: view) } }
+        return placed.filter { $0.place.follows(last) }.sorted { $0.place > $1.place }
+            .prefix(limit).map(\.view)
     }
 
     /// The first of this member's claims that the caller may see, as a list shows them.

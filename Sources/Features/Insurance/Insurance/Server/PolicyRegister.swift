@@ -285,13 +285,17 @@ struct PolicyRegister: InsurancePart {
     }
 
     /// The newest policies that the caller may see.
-    func policies(_ reader: RecordReader, patient: String? = nil, limit: Int = .max) async throws
-        -> [PolicyView]
-    {
+    ///
+    /// - Parameter last: the last policy of the page before.
+    func policies(
+        _ reader: RecordReader, patient: String? = nil, after last: CasePlace? = nil,
+        limit: Int = .max
+    ) async throws -> [PolicyView] {
         let ids =
             try insurance.viewer.subjects(patient, reader).map {
-                try insurance.viewer.entries(about: $0, isPolicy: true).map(\.id)
-            } ?? insurance.cases.ids(where: \.isPolicy)
+                try insurance.viewer.entries(about: $0, isPolicy: true)
+                    .filter { CasePlace($0).follows(last) }.map(\.id)
+            } ?? insurance.cases.ids(at: { $0.follows(last) }, where: \.isPolicy)
         return try await views(of: ids, reader, limit: limit)
     }
 

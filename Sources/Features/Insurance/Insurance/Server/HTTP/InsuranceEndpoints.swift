@@ -34,6 +34,9 @@ extension InsuranceFeature: EndpointProvider {
         .init(
             name: "count", summary: "The most to list, up to \(ClaimViewer.listMax).",
             schema: APISchema.string),
+        .init(
+            name: "after", summary: "The `next` of a full page, for the page after it.",
+            schema: APISchema.string),
     ]
 
     private static func submission(_ summary: String, more: [APIOperation.Parameter] = [])

@@ -44,8 +44,9 @@ struct InsuranceHandler: RouteHandler {
     func claims() async throws -> ClaimList {
         let views = try await service.viewer.claims(
             reader, about: service.viewer.subjects(parameters.value("patient"), reader),
-            status: statuses(), limit: count())
-        return ClaimList(claims: views.map(ClaimDocument.init))
+            status: statuses(), after: after(), limit: count())
+        let last = try views.count < count() ? nil : views.last?.place
+        return ClaimList(claims: views.map(ClaimDocument.init), next: last?.cursor)
     }
 
     func read() async throws -> Response {
@@ -98,6 +99,14 @@ struct InsuranceHandler: RouteHandler {
             (1...ClaimViewer.listMax).contains(count)
         else { throw NodeError(.badRequest, "count must be from 1 to \(ClaimViewer.listMax)") }
         return count
+    }
+
+    private func after() throws -> CasePlace? {
+        guard let cursor = try parameters.value("after") else { return nil }
+        guard let place = CasePlace(cursor: cursor) else {
+            throw NodeError(.badRequest, "after must be the next of an earlier answer")
+        }
+        return place
     }
 
     private func statuses() throws -> Set<ClaimStatus> {
@@ -154,8 +163,12 @@ struct InsuranceHandler: RouteHandler {
 
     func policies() async throws -> PolicyList {
         let views = try await service.policyRegister.policies(
-            reader, patient: parameters.value("patient"), limit: count())
-        return PolicyList(policies: views.map(PolicyDocument.init))
+            reader, patient: parameters.value("patient"), after: after(), limit: count())
+        var next: String?
+        if try views.count == count(), let last = views.last {
+            next = CasePlace(try service.ledger.entry(last.id, isPolicy: true)).cursor
+        }
+        return PolicyList(policies: views.map(PolicyDocument.init), next: next)
     }
 
     func request(_ body: NewPolicyRequest) async throws -> PolicyDocument {

@@ -80,6 +80,14 @@ struct InsurerList: Codable, Sendable {
     let insurers: [Insurer]
 }
 
-struct ClaimList: Codable, Sendable { let claims: [ClaimDocument] }
+struct ClaimList: Codable, Sendable {
+    let claims: [ClaimDocument]
+    /// If the page is full, the `after` of the next one.
+    let next: String?
+}
 
-struct PolicyList: Codable, Sendable { let policies: [PolicyDocument] }
+struct PolicyList: Codable, Sendable {
+    let policies: [PolicyDocument]
+    /// If the page is full, the `after` of the next one.
+    let next: String?
+}

@@ -36,6 +36,8 @@ struct ClaimListing: Sendable {
     var totals: [String: ClaimTotal] = [:]
     /// Claims whose file is erased, so that their patient and amounts are unknown.
     var erased = 0
+    /// Whether a search has left claims unopened. It then has no totals.
+    var isPartial = false
 }
 
 /// What an officer looks for.
@@ -46,18 +48,27 @@ struct ClaimSearch {
     var status: Set<ClaimStatus> = []
     /// The first and the last day of submission.
     var from, to: String?
+
+    fileprivate func includes(_ place: CasePlace) -> Bool {
+        guard from != nil || to != nil else { return true }
+        let day = InsuranceService.day(place.sinceMs)
+        return from ?? day <= day && day <= to ?? day
+    }
 }
 
 /// Lists, searches and sums the claims that this insurer has received.
 struct ClaimRegister: InsurancePart {
     let insurance: InsuranceService
 
-    /// Bills about which a provider is asked in one call.
-    private static let askedMax = 100
+    /// Claims that a search reads in one step. A provider is asked about their bills in one call.
+    private static let stepMax = 100
 
     private func received(where isWanted: (CaseStage) -> Bool) throws -> [CaseEntry] {
-        try ledger.entries(insurance.cases.ids { $0.isClaim() && $0.isReceived && isWanted($0) })
-            .filter { $0.entry.fileVersion > 0 }
+        try filed(insurance.cases.ids { $0.isClaim() && $0.isReceived && isWanted($0) })
+    }
+
+    private func filed(_ ids: some Sequence<Identifier>) throws -> [CaseEntry] {
+        try ledger.entries(ids).filter { $0.entry.fileVersion > 0 }
     }
 
     /// The claims that can be paid now, oldest first.
@@ -89,15 +100,33 @@ struct ClaimRegister: InsurancePart {
     }
 
     /// The matching claims, newest first.
-    func search(_ search: ClaimSearch, _ reader: RecordReader) async throws
+    ///
+    /// - Parameter wanted: the search may stop at so many; `.max` for all, with their totals.
+    func search(_ search: ClaimSearch, wanted: Int, _ reader: RecordReader) async throws
         -> ClaimListing
     {
-        let entries = try received { $0.isClaim(search.status) }.filter {
-            let day = InsuranceService.day($0.entry.sinceMs)
-            return search.from ?? day <= day && day <= search.to ?? day
-        }
+        try parties.requireOfficer(reader)
+        var rest = try insurance.cases.ids(
+            at: search.includes, where: { $0.isReceived && $0.isClaim(search.status) })[...]
         let words = IndexText.fold(search.words).split { $0.isWhitespace || $0 == "," }
-        return try await listing(entries, reader, matching: words)
+        // The ledger has the status and the day. Only words and totals need a claim's file.
+        let opens = !words.isEmpty || wanted == .max || rest.count <= Self.stepMax
+        var listing = ClaimListing()
+        while !rest.isEmpty, listing.claims.count < wanted {
+            let some = try filed(rest.prefix(Self.stepMax))
+            rest = rest.dropFirst(Self.stepMax)
+            if opens {
+                let found = try await matches(of: words, among: some, noting: &listing, reader)
+                try fill(&listing, with: found[...], reader)
+            } else {
+                let kept = try some.filter { try !ledger.isErased($0.entry) }
+                listing.claims += kept
+                listing.erased += some.count - kept.count
+            }
+        }
+        listing.isPartial = !opens || !rest.isEmpty
+        if listing.isPartial { listing.totals = [:] }
+        return listing
     }
 
     /// The other claims of a claim's patient, from any provider and under any of the patient's
@@ -135,9 +164,9 @@ struct ClaimRegister: InsurancePart {
     /// shown.
     private typealias Opened = (claim: CaseEntry, view: ClaimView)
 
-    private func open(
-        _ entries: [CaseEntry], matching words: [Substring] = [], noting listing: inout ClaimListing
-    ) async throws -> [Opened] {
+    private func open(_ entries: [CaseEntry], noting listing: inout ClaimListing) async throws
+        -> [Opened]
+    {
         var all = [Opened]()
         for (id, entry) in entries {
             try Task.checkCancellation()
@@ -148,33 +177,40 @@ struct ClaimRegister: InsurancePart {
             let bill = file.submission.claim.content
             var view = try insurance.viewer.view(id, entry, claim: bill, outcome: file.outcome)
             view.claim = Data()
-            if view.has(words, inServices: true) { all.append(((id, entry), view)) }
+            all.append(((id, entry), view))
         }
         return all
     }
 
-    private func listing(
-        _ entries: [CaseEntry], _ reader: RecordReader, matching words: [Substring] = []
-    ) async throws -> ClaimListing {
+    private func listing(_ entries: [CaseEntry], _ reader: RecordReader) async throws
+        -> ClaimListing
+    {
         var listing = ClaimListing()
-        var found = try await open(entries, matching: words, noting: &listing)
+        let all = try await open(entries, noting: &listing)
+        try fill(&listing, with: all[...], reader)
+        return listing
+    }
+
+    private func matches(
+        of words: [Substring], among entries: [CaseEntry], noting listing: inout ClaimListing,
+        _ reader: RecordReader
+    ) async throws -> [Opened] {
+        let found = try await open(entries, noting: &listing).filter {
+            $0.view.has(words, inServices: true)
+        }
         // A match on a withheld service would reveal it.
         let byService = found.filter { !$0.view.has(words, inServices: false) }.map(\.claim)
-        for start in stride(from: 0, to: byService.count, by: Self.askedMax) {
-            let withheld = try await insurance.withholder.withheldBills(
-                among: Array(byService[start...].prefix(Self.askedMax)), atMost: Self.askedMax,
-                from: reader)
-            found.removeAll { withheld[$0.claim.id] != nil }
-        }
-        try fill(&listing, with: found[...], reader)
-        return listing
+        guard !byService.isEmpty else { return found }
+        let withheld = try await insurance.withholder.withheldBills(
+            among: byService, atMost: byService.count, from: reader)
+        return found.filter { withheld[$0.claim.id] == nil }
     }
 
     private func fill(
         _ listing: inout ClaimListing, with all: ArraySlice<Opened>, _ reader: RecordReader
     ) throws {
         try parties.requireOfficer(reader)
-        listing.claims = all.map(\.claim)
+        listing.claims += all.map(\.claim)
         for (_, view) in all where view.adjudication?.use == .claim {
             listing.totals[view.money(0).currency, default: ClaimTotal()].add(view)
         }

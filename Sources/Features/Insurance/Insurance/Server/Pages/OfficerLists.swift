@@ -29,7 +29,10 @@ extension InsuranceHandler {
         _ listing: ClaimListing, _ parameter: String, at path: String,
         size: Int = ListPage.rowsMax
     ) async throws -> ShownClaims {
-        let (claims, page) = try listPage(of: listing.claims, parameter, size: size)
+        let (claims, page) =
+            listing.isPartial
+            ? try listPage(parameter, size: size) { _ in listing.claims }
+            : try listPage(of: listing.claims, parameter, size: size)
         let views = try await service.viewer.views(of: claims, reader, limit: claims.count)
         return ShownClaims(listing: listing, views: views, count: claims.count, part: (page, path))
     }
@@ -93,6 +96,7 @@ extension InsuranceHandler {
                 hint: "By patient, provider, service, claim or policy number, or reference."),
             Field("status", "Status", .select(statuses.map { ($0.value, $0.label) })),
             Field("from", "Submitted from", .date), Field("to", "Submitted until", .date),
+            Field("totals", "Count and sum all matches, however many", .checkbox),
         ]
         return Form("Find claims", action: "/find-claims", fields: fields, button: "Search")
     }
@@ -107,11 +111,12 @@ extension InsuranceHandler {
             if let from = search.from, let to = search.to, to < from {
                 throw FormError("to", "Enter a day that is not before the first.")
             }
-            let found = try await service.register.search(search, reader)
+            let wanted = values["totals"] == nil ? try rowsNeeded(for: "page") : Int.max
+            let found = try await service.register.search(search, wanted: wanted, reader)
             var shown = try await paged(found, "page", at: form.action)
             shown.search = values
             let items = try await items(shown.views)
-            let count = Counted.text(found.claims.count, "claim")
+            let count = found.isPartial ? "Claims" : Counted.text(found.claims.count, "claim")
             let section: PageSection = { [shown] html in
                 html.element("search", [("class", "claim-search")]) {
                     form.write(&$0, draft: values)
