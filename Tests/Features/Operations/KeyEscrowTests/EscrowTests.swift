@@ -58,10 +58,7 @@ struct EscrowTests {
         }
         let before = try #require(try stage.files.state())
         let locator = try stage.owner.records.row(named: "Patient/\(erased)", type: nil).locator
-        let log = try #require(try stage.deposits(0).first { $0.hasSuffix(".rows") })
-        let escrow = stage.holder(0).configuration.directory.escrow
-        let held = "\(escrow)/\(stage.owner.identity.member)"
-        let earlierBytes = try FileStream(reading: "\(held)/\(log)").size
+        let earlierBytes = try FileStream(reading: firstHoldersLog(stage)).size
         try await stage.erase(erased)
         #expect(try stage.files.hasEndedOlder())
         try await TwoNodes.eventually("all have the newer keys") {
@@ -117,6 +114,12 @@ struct EscrowTests {
         try await stage.stop()
         let report = try await DataVerifier(directory).run()
         #expect(report.isSound, "\(report.findings)")
+    }
+
+    private func firstHoldersLog(_ stage: EscrowStage) throws -> String {
+        let log = try #require(try stage.deposits(0).first { $0.hasSuffix(".rows") })
+        let escrow = stage.holder(0).configuration.directory.escrow
+        return "\(escrow)/\(stage.owner.identity.member)/\(log)"
     }
 
     /// So is one that contradicts the others. The remaining holders suffice.
