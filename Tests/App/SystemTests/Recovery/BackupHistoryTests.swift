@@ -14,7 +14,7 @@ import Testing
         site = try BackedUpNode(in: folder, to: folder.path + "/backup", ["--backup-wait"])
     }
 
-    /// The statuses with which a drill answers for some Patients.
+    /// The statuses with which a drill answers for some references, or ids of Patients.
     private func drill(_ options: [String] = [], exit: Int32 = 0, _ ids: String...) async throws
         -> [Int]
     {
@@ -29,7 +29,10 @@ import Testing
         let refused = try await client.put(resource: "Patient/drill")
         #expect(refused.status == 503 && refused.text.contains("drill"), "\(refused)")
         var statuses = [Int]()
-        for id in ids { statuses.append(try await client.get("/fhir/Patient/\(id)").status) }
+        for id in ids {
+            let reference = id.contains("/") ? id : "Patient/\(id)"
+            statuses.append(try await client.get("/fhir/\(reference)").status)
+        }
         #expect(try await server.stop().exit == 0)
         return statuses
     }
@@ -39,7 +42,15 @@ import Testing
         try await site.setUp()
         let client = try await site.node.client()
         for id in ["kept", "erased"] { try await client.put(resource: "Patient/\(id)") }
+        func file(under patient: String) async throws {
+            let answer = try await client.put(
+                resource: "Condition/moved", #""subject":{"reference":"Patient/\#(patient)"}"#)
+            try #require(answer.status < 300, "\(answer)")
+        }
+        try await file(under: "erased")
         let before = Date().formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true))
+        try await client.put(resource: "Patient/other")
+        try await file(under: "other")
         let generations = try site.objects(.generation)
         try await site.erase("Patient/erased")
         #expect(try generations.isDisjoint(with: site.objects(.generation)))
@@ -54,9 +65,10 @@ import Testing
         try await site.expect("backup", "damaged on this machine")
         try await site.node.kill()
 
-        #expect(try await drill([], "kept", "later") == [200, 200])
+        #expect(try await drill([], "kept", "later", "Condition/moved") == [200, 200, 200])
         #expect(
-            try await drill(["--until", before], "kept", "erased", "later") == [200, 404, 404])
+            try await drill(["--until", before], "kept", "erased", "later", "Condition/moved")
+                == [200, 404, 404, 404])
         let early = try await site.restore(
             into: site.data + "2", ["--until", "2020-01-01T00:00:00Z"])
         #expect(early.exit != 0 && early.stderr.contains("history begins at"), "\(early)")

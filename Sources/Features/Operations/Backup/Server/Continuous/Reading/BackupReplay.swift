@@ -9,12 +9,15 @@ struct BackupReplay {
         case everything
         /// Keys and packs.
         case vault
-        /// Keys, and the receipts of erasures that the files so far do not know.
+        /// The receipts of erasures that the files so far do not know.
+        case receipts
+        /// Keys, and those receipts.
         case keys
     }
 
     private static let packsAtOnce = 16
     private static let receiptPrefix = "erasures/"
+    private static let receiptSuffix = ".receipt"
 
     private let history: BackupHistory
     private let directory: DataDirectory
@@ -63,6 +66,7 @@ struct BackupReplay {
             case .commit: point = try RestorePoint(json: entry.value)
             }
         }
+        guard scope != .receipts else { return }
         try keys.apply(keyRows, durable: false)
         if scope != .keys { try packs.apply(packRows, durable: false) }
     }
@@ -82,6 +86,13 @@ struct BackupReplay {
         return true
     }
 
+    /// Takes the receipts of a later commit, as far as they are intact.
+    mutating func collectReceipts(along route: BackupRoute) async throws {
+        for object in route.parts + route.log {
+            do { try await apply(object, .receipts) } catch is BackupDamage { continue }
+        }
+    }
+
     func put(generation: [UInt8]) throws {
         try FileSystem.writePrivate(generation + generation, to: directory.keyrings + ".generation")
     }
@@ -93,10 +104,11 @@ struct BackupReplay {
         }
         var path = "\(directory.path)/\(name)"
         if scope != .everything {
-            guard scope == .keys, name.hasPrefix(Self.receiptPrefix), sizes[path] == nil,
-                let id = Digest(hex: String(name.dropFirst(Self.receiptPrefix.count)))
+            // The first whole copy counts, since an attack may have changed or deleted the file.
+            guard scope != .vault, sizes[path] == nil, let id = Self.receiptID(name),
+                !hasLaterReceipt(id)
             else { return }
-            path = "\(laterErasures.folder)/\(id)"
+            path = laterReceiptPath(id)
         }
         switch entry.kind {
         case .removeFile: if sizes.removeValue(forKey: path) != nil { try FileSystem.remove(path) }
@@ -105,6 +117,22 @@ struct BackupReplay {
             try write(await history.read(blob, at: history.location.blobs), at: entry.offset, path)
         default: try write(entry.value, at: entry.offset, path)
         }
+    }
+
+    /// `nil` unless the file is one of the node's own erasure receipts.
+    private static func receiptID(_ name: String) -> Digest? {
+        guard name.hasPrefix(receiptPrefix), name.hasSuffix(receiptSuffix) else { return nil }
+        let hex = name.dropFirst(receiptPrefix.count).dropLast(receiptSuffix.count)
+        return Digest(hex: String(hex))
+    }
+
+    private func laterReceiptPath(_ id: Digest) -> String {
+        "\(laterErasures.folder)/\(id)\(Self.receiptSuffix)"
+    }
+
+    private func hasLaterReceipt(_ id: Digest) -> Bool {
+        let signed = try? ReceiptFolder(path: laterErasures.folder).read(id)
+        return signed?.unchecked?.node.isEmpty == false
     }
 
     private mutating func write(_ bytes: [UInt8], at start: UInt64, _ path: String) throws {
@@ -124,7 +152,8 @@ struct BackupReplay {
     /// Makes the files durable, takes the storage backends over, and puts the packs there and into
     /// the catalogue.
     ///
-    /// - Returns: the damaged packs, which it leaves out. The node reports their versions as lost.
+    /// - Returns: the damaged packs and receipts, which it leaves out. The node reports the packs'
+    ///   versions as lost.
     mutating func finish(signer: CatalogueSigner) async throws -> [String] {
         for path in sizes.keys { try FileStream(reading: path).sync() }
         try keys.flush()
@@ -150,6 +179,18 @@ struct BackupReplay {
         }
         close()
         FileSystem.removeTree(packs.path)
+        return try await damaged + replayLaterErasures()
+    }
+
+    /// - Returns: the damaged receipts. They must not prevent going back to before an attack.
+    private mutating func replayLaterErasures() async throws -> [String] {
+        var damaged = [String]()
+        for id in try ReceiptFolder(path: laterErasures.folder).ids() {
+            sizes[laterReceiptPath(id)] = nil
+            guard !hasLaterReceipt(id) else { continue }
+            try FileSystem.remove(laterReceiptPath(id))
+            damaged.append("the erasure receipt \(id) was altered")
+        }
         try await laterErasures.replay(in: directory)
         FileSystem.removeTree(laterErasures.folder)
         return damaged

@@ -172,7 +172,8 @@ struct ContinuousRestore {
     /// Adds the group keys, without which no record opens.
     ///
     /// An erasure deletes the earlier ones. An older point then gets the newest keystore, which
-    /// lacks the erased records.
+    /// lacks the erased records. It gets the receipts of the later erasures even from a target that
+    /// has refused to delete its group keys.
     private func restoreGeneration(
         of point: RestorePoint, _ history: BackupHistory, _ seen: TargetState,
         _ replay: inout BackupReplay
@@ -181,23 +182,29 @@ struct ContinuousRestore {
         guard let wanted = point.generation else { return }
         let all = history.marks.all(.generation)
         for mark in all where mark.detail == wanted {
-            if let bytes = try await history.intact(mark) {
-                return try replay.put(generation: bytes)
+            guard let bytes = try await history.intact(mark) else { continue }
+            if all.last?.detail != wanted, let newest = try await newestRoute(history, seen) {
+                try await replay.collectReceipts(along: newest.route)
             }
+            return try replay.put(generation: bytes)
         }
-        var route: BackupRoute?
-        var last = seen.lastCommit
-        while let commit = last, route == nil {
-            route = try await history.route(to: commit.position)
-            if route == nil {
-                last = try await history.lastCommit(
-                    before: commit.with(.series, number: 0).position)
-            }
-        }
-        guard let route, let last, let mark = all.last(where: { $0.position <= last.position }),
+        guard let (route, last) = try await newestRoute(history, seen),
+            let mark = all.last(where: { $0.position <= last.position }),
             let bytes = try await history.intact(mark), try await replay.replaceKeys(along: route)
         else { throw unusable(Damage(descriptions: ["the keys of its records are missing"])) }
         try replay.put(generation: bytes)
+    }
+
+    /// The way to the newest commit that has a complete snapshot.
+    private func newestRoute(_ history: BackupHistory, _ seen: TargetState) async throws
+        -> (route: BackupRoute, commit: BackupObject)?
+    {
+        var last = seen.lastCommit
+        while let commit = last {
+            if let route = try await history.route(to: commit.position) { return (route, commit) }
+            last = try await history.lastCommit(before: commit.with(.series, number: 0).position)
+        }
+        return nil
     }
 
     /// The network's id, and the content of the node's key file.
