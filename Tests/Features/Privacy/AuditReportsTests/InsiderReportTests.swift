@@ -73,6 +73,10 @@ import Testing
         }
         let report = try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
         #expect(report.map(\.person) == [nurses[1].person])
+        // The chart stays as it is, but its participant is that nurse no longer.
+        try await hospital.put("Practitioner", "7", nurses[1].identifier)
+        let later = try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
+        #expect(later.map(\.person) == [nurses[0].person])
         try await test.stop()
     }
 
@@ -326,6 +330,15 @@ import Testing
             type: "Observation", id: "late", body: Array(body.utf8),
             WriteRequest(caller: try nurse.caller, reader: nil))
         #expect(try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000).isEmpty)
+        // Unchanged charts are not read again. Background work may add to some of the counts.
+        var steps: [Int] = []
+        for _ in 0..<200 where !steps.contains(0) {
+            try await Task.sleep(for: .milliseconds(25))
+            let before = try test.node.workCounts()
+            _ = try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
+            steps.append(try (test.node.workCounts() - before).indexSteps)
+        }
+        #expect(steps.contains(0), "\(steps)")
         // Once the nurse's record belongs to another patient, it explains her reads no longer.
         try await hospital.put("Patient", "42")
         let moved = head + #""code":{"text":"x"},"subject":{"reference":"Patient/42"}}"#

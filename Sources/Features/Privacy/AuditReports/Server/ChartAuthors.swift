@@ -57,14 +57,18 @@ final class ChartAuthors: Sendable {
     /// Who wrote versions about a patient since a time, and perhaps before it. Nobody here wrote
     /// copies, whose blocks a node that began with a snapshot may lack.
     ///
-    /// - Parameter signers: the authors of the transactions that were read so far.
-    func days(about subject: Identifier, sinceMs: UInt64, signers: inout [Digest: Identifier])
-        throws -> Days
-    {
+    /// - Parameters:
+    ///   - signers: the authors of the transactions that were read so far.
+    ///   - isEnough: whether the rest of a short chart may stay unread.
+    func days(
+        about subject: Identifier, sinceMs: UInt64, signers: inout [Digest: Identifier],
+        until isEnough: (Days) -> Bool
+    ) throws -> Days {
         let known = try remembered(subject, sinceMs: sinceMs)
         let fromMs = known?.sinceMs ?? sinceMs
         if known == nil { charts.withLock { $0[subject] = nil } }
-        if try known != nil || records.index.count(ofSubject: subject) >= Self.longFrom {
+        let isLong = try known != nil || records.index.count(ofSubject: subject) >= Self.longFrom
+        if isLong {
             charts.withLock { charts in
                 if known == nil, charts.count >= Self.chartsMax { charts.removeAll() }
                 var chart = Chart(sinceMs: fromMs)
@@ -88,6 +92,7 @@ final class ChartAuthors: Sendable {
                 signers[place.transaction] = author
                 days[author, default: [:]][UInt64(CivilDate.dayNumber(ms: atMs))] = record
             }
+            if !isLong, isEnough(days) { break }
         }
         charts.withLock { $0[subject]?.days = days }
         return days

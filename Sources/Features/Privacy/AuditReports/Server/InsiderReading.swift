@@ -56,7 +56,7 @@ extension AccessControl {
         var general: [Digest: Bool] = [:]
         let earlier = try log.count(beforeMs: sinceMs)
         let listings = try review.review(fromDay: firstDay) { read in
-            try care.isOf(read.subject, by: read.person, day: read.day)
+            try care.evidence(for: read)
         } visit: { event in
             let failure = FailedLogIn(event)
             let reason = OpeningReason(event)
@@ -178,10 +178,9 @@ extension AccessControl {
 private struct Care {
     private let records: Records
     private let chartAuthors: ChartAuthors
-    private var answers: [DailyRead: Bool] = [:]
-    private var evidence: InsiderEvidence { InsiderEvidence(records: records) }
+    private var answers: [DailyRead: CareEvidence?] = [:]
     private let sinceMs: UInt64
-    /// On which days who wrote about whom: by subject, then by person.
+    /// On which days who wrote about whom, for the charts that were read to their end.
     private var authors: [Identifier: ChartAuthors.Days] = [:]
     /// The authors of transactions. One bundle's transaction may be large and about many patients.
     private var signers: [Digest: Identifier] = [:]
@@ -202,15 +201,19 @@ private struct Care {
 
     /// - Parameter day: since 1970, in UTC.
     mutating func isOf(_ subject: Identifier, by person: Identifier, day: UInt64) throws -> Bool {
-        let question = DailyRead(subject: subject, person: person, day: day)
-        if let known = answers[question] { return known }
-        let answer = try findsCare(of: subject, by: person, day: day)
-        answers[question] = answer
+        try evidence(for: DailyRead(subject: subject, person: person, day: day)) != nil
+    }
+
+    /// `nil` if the records show no care.
+    mutating func evidence(for read: DailyRead) throws -> CareEvidence? {
+        if let known = answers[read] { return known }
+        let answer = try findCare(of: read.subject, by: read.person, day: read.day)
+        answers[read] = .some(answer)
         return answer
     }
 
-    private mutating func findsCare(of subject: Identifier, by person: Identifier, day: UInt64)
-        throws -> Bool
+    private mutating func findCare(of subject: Identifier, by person: Identifier, day: UInt64)
+        throws -> CareEvidence?
     {
         // Whoever prepares a visit reads before it begins.
         for last in [day, day + Care.days] {
@@ -218,16 +221,19 @@ private struct Care {
                 of: subject, by: person,
                 atMs: Duration.days(last + 1).signedMs - 1,
                 afterMs: Duration.days(Care.days).signedMs, isNamed: true)
-            if treatment != nil { return true }
+            if treatment != nil { return .assignment }
         }
-        if try isOnWard(of: subject, person, day: day) { return true }
-        if authors[subject] == nil {
-            if signers.count > Care.signersMax { signers = [:] }
-            let found = try chartAuthors.days(about: subject, sinceMs: sinceMs, signers: &signers)
-            authors[subject] = found
+        if try isOnWard(of: subject, person, day: day) { return .assignment }
+        func isAuthor(_ days: ChartAuthors.Days) -> Bool {
+            days[person, default: [:]].keys.contains { max($0, day) - min($0, day) <= Care.days }
         }
-        let days = authors[subject]?[person] ?? [:]
-        return days.keys.contains { max($0, day) - min($0, day) <= Care.days }
+        if let known = authors[subject] { return isAuthor(known) ? .authorship : nil }
+        if signers.count > Care.signersMax { signers = [:] }
+        let found = try chartAuthors.days(
+            about: subject, sinceMs: sinceMs, signers: &signers, until: isAuthor)
+        if isAuthor(found) { return .authorship }
+        authors[subject] = found
+        return nil
     }
 
     /// Whether a person was assigned to a place at which the patient was that day.
@@ -243,7 +249,8 @@ private struct Care {
     /// with, and others take over.
     mutating func was(of subject: Identifier, by person: Identifier) async throws -> Bool {
         if former[subject] == nil {
-            former[subject] = try await evidence.former(treating: subject, sinceMs: sinceMs)
+            former[subject] = try await InsiderEvidence(records: records)
+                .former(treating: subject, sinceMs: sinceMs)
         }
         return try former[subject, default: [:]].contains { who, atMs in
             try records.index.isMeant(person, by: who, atMs: atMs)

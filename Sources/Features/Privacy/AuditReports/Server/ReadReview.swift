@@ -28,15 +28,32 @@ final class ReadReview: BackgroundWorker {
         case withoutCare
     }
 
+    /// Events of one `DailyRead` that care explains.
+    private struct Group {
+        let numbers: [UInt64]
+        /// The hash of the patient's id.
+        let chart: Int
+        let evidence: CareEvidence
+        /// Whether records have changed so that the care must be checked again.
+        var isStale = false
+    }
+
     private struct Progress {
         /// The events after the first number, up to the second, have been reviewed.
         var after: UInt64 = 0
         var last: UInt64 = 0
         /// The numbers of those that a report needs.
         var needed: [UInt64] = []
-        /// The numbers of those that care explains, in one group for each `DailyRead`.
-        var explained: [[UInt64]] = []
+        /// Those that care explains.
+        var explained: [Group] = []
         var listings = BulkListings()
+
+        mutating func markStale(after changes: CareChanges.Batch) {
+            for place in explained.indices
+            where changes.mayUndo(explained[place].evidence, chart: explained[place].chart) {
+                explained[place].isStale = true
+            }
+        }
     }
 
     /// Days that one report goes back: a month at most.
@@ -48,12 +65,15 @@ final class ReadReview: BackgroundWorker {
 
     let access: AccessControl
     let authors: ChartAuthors
+    private let changes: CareChanges
     /// Held for a whole review, so that a second one waits for its result.
     private let progress = Mutex(Progress())
 
     init(_ access: AccessControl) {
         self.access = access
+        // In this order, the authors know of each change before a review acts on it.
         authors = ChartAuthors(access.records)
+        changes = CareChanges(access.records.index)
     }
 
     func run(_ environment: WorkerEnvironment) async {
@@ -78,10 +98,10 @@ final class ReadReview: BackgroundWorker {
     ///
     /// - Parameters:
     ///   - day: since 1970, in UTC.
-    ///   - isExplained: whether the reader's care of the patient explains reads.
+    ///   - evidence: what shows the reader's care of the patient, if anything does.
     /// - Returns: the bulk listings of at least these days.
     func review(
-        fromDay day: UInt64, isExplained: (DailyRead) throws -> Bool,
+        fromDay day: UInt64, evidence: (DailyRead) throws -> CareEvidence?,
         visit: (WireAccessReceipt) throws -> Need
     ) throws -> BulkListings {
         let log = access.log
@@ -90,6 +110,8 @@ final class ReadReview: BackgroundWorker {
         let start = try log.count(beforeMs: Duration.days(day).ms)
         let oldest = min(start, try log.count(beforeMs: Duration.days(oldestDay).ms))
         return try progress.withLock { progress in
+            // The marks stay if this review fails, or is of a shorter period.
+            progress.markStale(after: changes.take())
             let known = start > progress.last ? Progress(after: start, last: start) : progress
             // What is read meanwhile is for the next review.
             var next = Progress(
@@ -99,15 +121,19 @@ final class ReadReview: BackgroundWorker {
             next.listings.forget(before: oldestDay)
             var again = known.needed.filter { $0 > start }
             var explained: [DailyRead: [UInt64]] = [:]
-            // Records may have changed, so one event of each group is judged again.
+            // One event of each stale group is judged again.
             var groups: [UInt64: [UInt64]] = [:]
             for group in known.explained {
-                guard let last = group.max(), last > oldest else { continue }
-                if last > start { groups[last] = group } else { next.explained.append(group) }
+                guard let last = group.numbers.max(), last > oldest else { continue }
+                if group.isStale, last > start {
+                    groups[last] = group.numbers
+                } else {
+                    next.explained.append(group)
+                }
             }
             try forEach(numbered: groups.keys.sorted()) { event in
                 let group = groups[event.number, default: []]
-                if let read = DailyRead(event), try isExplained(read) {
+                if let read = DailyRead(event), try evidence(read) != nil {
                     explained[read, default: []] += group
                 } else {
                     next.needed += group.filter { $0 > oldest && $0 <= start }
@@ -129,7 +155,11 @@ final class ReadReview: BackgroundWorker {
                 next.listings.add(event)
                 note(event, try visit(event))
             }
-            next.explained += explained.values
+            for (read, numbers) in explained {
+                let found = try evidence(read) ?? .assignment
+                next.explained.append(
+                    Group(numbers: numbers, chart: read.subject.hashValue, evidence: found))
+            }
             progress = next
             return next.listings
         }
