@@ -24,3 +24,14 @@ enum ASCII {
     /// The lower-case digit of a number below 16.
     static func hexDigit(_ value: UInt8) -> UInt8 { value < 10 ? 0x30 + value : 0x57 + value }
 }
+
+extension String {
+    /// As `contains`, which compares whole characters and is too slow for each value of a resource.
+    func containsBytes(of part: String) -> Bool {
+        var text = self
+        var part = part
+        return text.withUTF8 { text in
+            part.withUTF8 { part in text.indices.contains { text[$0...].starts(with: part) } }
+        }
+    }
+}

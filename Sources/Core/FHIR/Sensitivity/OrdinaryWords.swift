@@ -201,17 +201,20 @@ package enum OrdinaryWords {
         .union(words("cough fever headache itching nausea pain wheeze")).subtracting(words(vague))
 
     /// Signs beyond ASCII that directions and units have.
-    private static let signs: Set<Character> = ["°", "×", "–", "—", "·", "≤", "≥", "’"]
+    private static let signs: Set<Unicode.Scalar> = ["°", "×", "–", "—", "·", "≤", "≥", "’"]
 
     /// Whether they make up a text, perhaps with some words more.
     package static func make(_ text: String, with more: [String] = []) -> Bool {
-        make(text, or: Set(more.flatMap(words)).contains)
+        make(words(text), or: Set(more.flatMap(words)).contains)
     }
 
     /// Whether a text may go as the name of an ordinary standard code.
     static func name(_ text: String, isVaccine: Bool) -> Bool {
-        // Alone, the word would hint at a viral load.
-        let plain = text.replacing(/viral\s(?=\w+itis)/.ignoresCase(), with: "")
+        var plain = words(text)
+        // Alone, the word would hint at a viral load. The pattern is too slow to try on every name.
+        if plain.contains("viral") {
+            plain = words(text.replacing(/viral\s(?=\w+itis)/.ignoresCase(), with: ""))
+        }
         return make(plain) { medical.contains($0) || isVaccine && vaccines.contains($0) }
     }
 
@@ -221,8 +224,8 @@ package enum OrdinaryWords {
             && SensitivityTable.shared.classes(ofText: text).isEmpty
     }
 
-    private static func make(_ text: String, or isKnown: (Substring) -> Bool) -> Bool {
-        words(text).allSatisfy { word in
+    private static func make(_ words: [Substring], or isKnown: (Substring) -> Bool) -> Bool {
+        words.allSatisfy { word in
             // A number may run into its unit, as in "500mg".
             let rest = word.drop(while: \.isNumber)
             return rest.isEmpty || all.contains(rest) || isKnown(word)
@@ -233,11 +236,11 @@ package enum OrdinaryWords {
     package static func isSerial(_ text: String) -> Bool {
         // ICD-10-CM fills a code with X up to its seventh character, as in "W19.XXXA".
         let isPadded =
-            text.dropLast().hasSuffix("XX")
+            text.utf8.dropLast().reversed().starts(with: "XX".utf8)
             && text.wholeMatch(of: /[A-Z][0-9]{2}\.?[0-9X]XX[A-S]/) != nil
         if isPadded { return true }
         return words(text).allSatisfy { word in
-            word.allSatisfy(\.isHexDigit)
+            word.utf8.allSatisfy { ASCII.hexValue($0) != nil }
                 || word.split(whereSeparator: \.isNumber).allSatisfy {
                     $0.utf8.count <= serialLettersMax || all.contains($0)
                 }
@@ -248,8 +251,9 @@ package enum OrdinaryWords {
     private static let serialLettersMax = 2
 
     private static func words(_ text: String) -> [Substring] {
-        text.lowercased().split {
-            $0.isASCII ? !$0.isLetter && !$0.isNumber : signs.contains($0)
+        text.lowercased().unicodeScalars.split {
+            $0.isASCII ? !ASCII.isAlphanumeric(UInt8($0.value)) : signs.contains($0)
         }
+        .map(Substring.init)
     }
 }

@@ -74,12 +74,13 @@ extension UnclassifiedWalk {
 
     /// Whether a code system is one of the standards' own, or Cairn's.
     static func isAdministrative(_ system: String) -> Bool {
-        let clinical = ["/sid/", "icd", "urn:cairn:codes:", "urn:cairn:question"]
-        guard !clinical.contains(where: { system.contains($0) }) else { return false }
-        return [
+        let owners = [
             "http://terminology.hl7.org/", "http://hl7.org/fhir/", "http://dicom.nema.org/",
             "http://unitsofmeasure.org", "urn:ietf:", "urn:iso:", "urn:cairn:",
-        ].contains(where: { system.hasPrefix($0) })
+        ]
+        let clinical = ["/sid/", "icd", "urn:cairn:codes:", "urn:cairn:question"]
+        return owners.contains { system.hasPrefix($0) }
+            && !clinical.contains { system.containsBytes(of: $0) }
     }
 
     /// Whether the system of an identifier or a unit names no institution.
@@ -94,6 +95,6 @@ extension UnclassifiedWalk {
     /// Whether an extension is one of Cairn's own that hold neither typed text nor a file.
     static func isBookkeeping(_ url: String) -> Bool {
         url.hasPrefix("urn:cairn:")
-            && !["reason", "comment", "file", "original"].contains { url.contains($0) }
+            && !["reason", "comment", "file", "original"].contains { url.containsBytes(of: $0) }
     }
 }

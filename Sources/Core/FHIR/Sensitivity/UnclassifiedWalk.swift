@@ -154,7 +154,7 @@ struct UnclassifiedWalk {
             add(wording: text, incidental)
         }
         guard !isStructural, !isInert else { return }
-        if text.contains("Binary/"), type != "string" {
+        if type != "string", text.containsBytes(of: "Binary/") {
             add(file: "", place)
         } else if !["string", "markdown"].contains(type) || name == "id"
             || Self.serials.contains(name)
@@ -196,13 +196,17 @@ struct UnclassifiedWalk {
             add(serial: text, place)
         }
         // Her records are matched by her identifiers, so only one with a keyword stays.
-        let words = String(decoding: identifier.rawBytes, as: UTF8.self).replacing("-", with: " ")
-        if place.isIdentity, !rules.words.classes(of: words).isEmpty {
+        if place.isIdentity, hasKeyword(identifier: identifier) {
             var screened = place
             screened.isExempt = false
             add(.text(""), screened)
         }
         visit(members: identifier, of: type, place)
+    }
+
+    private func hasKeyword(identifier: JSONView) -> Bool {
+        let words = String(decoding: identifier.rawBytes, as: UTF8.self).replacing("-", with: " ")
+        return !rules.words.classes(of: words).isEmpty
     }
 
     private mutating func visit(
@@ -211,7 +215,7 @@ struct UnclassifiedWalk {
         let literal = reference["reference"]?.string ?? ""
         let display = reference["display"]?.string
         let shown = place.at(.name("display"))
-        if literal.contains("Binary/") { return add(file: display ?? "", place) }
+        if literal.containsBytes(of: "Binary/") { return add(file: display ?? "", place) }
         visit(members: reference, of: type, place)
         if name == "medicationReference" {
             if case .relative("Medication", let id, _) = ReferenceTarget(literal) {
