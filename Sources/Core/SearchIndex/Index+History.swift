@@ -73,8 +73,13 @@ extension Index {
             end = end ?? ContinuousClock.now + planning.judgesFor * (scope.isWhole ? 10 : 1)
             let type = try names.text(.type, row.integer(IndexVersionRow.typeColumn), db) ?? ""
             if query.type ?? type == type, type != Index.unlistedType {
-                let version = try IndexVersionRow(row, type: type)
-                if let newest = try resource(record: version.record), try scope.admits(newest) {
+                let key = [row.integer(0), row.integer(3)].map(SQLValue.integer)
+                let version = try db.first(Index.selectByKey, key) {
+                    try IndexVersionRow($0, type: type)
+                }
+                if let version, let newest = try resource(record: version.record),
+                    try scope.admits(newest)
+                {
                     guard page.versions.count < max(query.limit, 1) else {
                         page.next = try cursors.text(sealing: last)
                         break
@@ -127,15 +132,19 @@ extension Index {
         return ids.count < planning.manyRows ? ids.sortedUniquely() : nil
     }
 
-    /// The sort key of a row of `IndexVersionRow.select`: time, resource and version.
+    private static let selectByKey = IndexVersionRow.select { "r.id = ?1 AND \($0).version = ?2" }
+
+    /// The sort key of a row of `candidates`: time, resource and version.
     private static func position(_ row: Row) -> [UInt8] {
         var bytes: [UInt8] = []
-        for column in [6, 0, 4] { bytes.append(bigEndian: row.integer(column)) }
+        for column in [1, 0, 3] { bytes.append(bigEndian: row.integer(column)) }
         return bytes
     }
 
     /// The versions to look at, in order; `nil` where there are none. Those of a few resources are
     /// collected and sorted. Otherwise all versions are walked by time, whatever their type.
+    ///
+    /// It selects only keys, because sorting thousands of whole rows takes a temporary file.
     private func candidates(_ query: IndexHistoryQuery, among: [Int64]?, _ db: Database) throws
         -> RowCursor?
     {
@@ -158,7 +167,7 @@ extension Index {
             if count ?? 0 < planning.manyRows { few = "r.type = \(type)" }
         }
         let since = query.currentMs.lowerBound
-        let select = IndexVersionRow.select(isByTime: few == nil) { version in
+        let select = IndexVersionRow.select(isByTime: few == nil, isKeyOnly: true) { version in
             let isNewest = version == "r"
             let id = isNewest ? "r.id" : "v.resource"
             // The unary `+` keeps SQLite from walking all resources by time for a few of them.

@@ -38,16 +38,23 @@ extension IndexVersionRow {
     ///
     /// - Parameters:
     ///   - isByTime: whether to walk all versions by time, instead of finding resources first.
+    ///   - isKeyOnly: whether to select only `id`, `last_updated`, the type and `version`.
     ///   - condition: on the resource `r`, and on the version whose table's alias it is given.
-    static func select(isByTime: Bool = false, where condition: (String) -> String) -> String {
+    static func select(
+        isByTime: Bool = false, isKeyOnly: Bool = false, where condition: (String) -> String
+    ) -> String {
         func select(_ alias: String, id: String, from tables: String) -> String {
-            """
-            SELECT \(id) AS id, r.record, r.type, r.fhir_id, \(alias).version AS version,
+            let key = "\(alias).last_updated AS last_updated, r.type, \(alias).version AS version"
+            let all = """
+                r.record, r.type, r.fhir_id, \(alias).version AS version,
                 \(alias).method, \(alias).last_updated AS last_updated, \(alias).locator AS locator,
                 \(alias).height AS height,
                 (SELECT t.id FROM transactions t WHERE t.number = \(alias).transaction_number)
-            FROM \(tables) WHERE \(condition(alias))
-            """
+                """
+            return """
+                SELECT \(id) AS id, \(isKeyOnly ? key : all)
+                FROM \(tables) WHERE \(condition(alias))
+                """
         }
         let newest = isByTime ? "resources r INDEXED BY resources_in_history" : "resources r"
         let earlier =

@@ -81,6 +81,25 @@ import Testing
         }
     }
 
+    /// Within a scope, a clause of many patients is tested on the rows of a small type.
+    @Test func testingManyPatientsFindsWhatSeekingThemDoes() throws {
+        let folder = TestFolder()
+        let index = try Index.open(in: folder)
+        var fixture = IndexFixture(seed: 2)
+        var batch = IndexBatch(appliedHeight: 1)
+        batch.versions = (0..<300).map { _ in fixture.version(of: nil) }
+        try index.apply(batch)
+        let subjects = batch.versions.compactMap(\.subject).prefix(2) + batch.versions.map(\.record)
+        for type in IndexFixture.types {
+            let query = IndexQuery(
+                type: type, clauses: [.subject(anyOf: Array(subjects))], limit: 2, wantsTotal: true)
+            let sought = try index.find(query)
+            let tested = try index.find(query, in: IndexScope { _ in true })
+            #expect(tested.rows == sought.rows && tested.total == sought.total)
+        }
+        try index.close()
+    }
+
     @Test func aLookupFindsItsRecordWhileKeysMoveBetweenLevels() async throws {
         let folder = TestFolder()
         let index = try Index.open(in: folder, planning: .tinyLevels)

@@ -16,8 +16,8 @@ struct QueryPlan {
     let remaining: CompiledClause
     /// After this many candidates the next plan is tried from the start.
     var candidatesMax = Int.max
-    /// The seek whose rows the plan collects, if they may be too many.
-    var collected: ClauseSeek?
+    /// The rows that the plan collects, if they may be too many.
+    var collected: SoughtRows?
     /// Whether it is `SortOrder.walk`.
     var followsFirstKey = false
     /// If known, all resources that can match, ascending. A walk passes the keys of the others.
@@ -111,7 +111,7 @@ struct QueryPlan {
 final class SoughtRows {
     let seek: ClauseSeek
     /// The result of `ids`, once it is known.
-    private(set) var found: [Int64]?
+    var found: [Int64]?
 
     /// - Parameter found: the result of `ids`, if it is known; it may lack those that cannot match.
     init(_ seek: ClauseSeek, found: [Int64]?) {

@@ -28,6 +28,16 @@ struct QueryPlanner {
         let remaining: [CompiledClause]
     }
 
+    /// A clause, with the seek that may save testing it on rows.
+    private typealias Test = (clause: CompiledClause, seek: ClauseSeek?)
+
+    /// Seeking fewer patients takes a few milliseconds at most.
+    private static let manySubjects = 256
+    /// Seeking a patient's records costs about as much as testing so many rows.
+    private static let rowsPerSubject = 8
+    /// The keys of one value that a count collects: a few milliseconds, and more than a long chart.
+    private static let intersectedMax = 100_000
+
     /// `nil` if nothing can match.
     init?(
         _ query: IndexQuery, after cursor: IndexCursor?, _ scope: IndexScope, _ index: Index,
@@ -47,25 +57,65 @@ struct QueryPlanner {
             + whole.conjuncts.filter(\.followsReferences)
         order = try SortOrder(query.sort, index.names, db)
         self.cursor = cursor
-        let seeks = try clauses.map { try ClauseSeek($0, type: type, db) }
-        guard let (place, ids) = try chooseDriver(seeks), let seek = seeks[place] else { return }
-        var isTested = clauses.map { _ in true }
-        isTested[place] = !seek.isExact || !scope.isWhole && clauses[place].followsReferences
-        var found: [Int64]?
-        if ids.count < planning.manyRows, !seek.looksAtAll, !seek.isEstimated {
-            var candidates = ids.sortedUniquely()
-            for (other, seek) in seeks.enumerated() where other != place {
-                let keysMax = planning.keysPerRow * candidates.count
-                guard let seek, let fewer = try seek.filter(candidates, postings, keysMax: keysMax)
-                else { continue }
-                candidates = fewer
-                isTested[other] = !seek.isExact
-            }
-            found = candidates
+        let seeks = try clauses.map { clause -> ClauseSeek? in
+            if !scope.isWhole, try isQuickerToTest(clause) { return nil }
+            return try ClauseSeek(clause, type: type, db)
         }
-        driver = Driver(
-            sought: SoughtRows(seek, found: found), rows: found?.count ?? ids.count,
-            remaining: zip(clauses, isTested).filter(\.1).map(\.0))
+        guard let (place, ids) = try chooseDriver(seeks), let seek = seeks[place] else { return }
+        var tests: [Test] = zip(clauses, seeks).map { (clause: $0, seek: $1) }
+        if seek.isExact, scope.isWhole || !clauses[place].followsReferences {
+            tests.remove(at: place)
+        } else {
+            tests[place].seek = nil
+        }
+        if ids.count < planning.manyRows, !seek.looksAtAll, !seek.isEstimated {
+            driver = try intersect(ids, of: seek, with: tests)
+        } else {
+            driver = Driver(
+                sought: SoughtRows(seek, found: nil), rows: ids.count,
+                remaining: tests.map(\.clause))
+        }
+    }
+
+    /// Whether a clause names so many patients that the type's rows cost less than their seeks.
+    private func isQuickerToTest(_ clause: CompiledClause) throws -> Bool {
+        let subjects = clause.subjectCount
+        guard subjects >= Self.manySubjects else { return false }
+        let rows = Self.rowsPerSubject * subjects
+        return try countAll(upTo: rows) < rows
+    }
+
+    /// Narrows all the ids of a seek by the postings of other clauses, where that is cheap.
+    private func intersect(_ ids: [Int64], of seek: ClauseSeek, with tests: [Test]) throws -> Driver
+    {
+        var candidates = ids.sortedUniquely()
+        var remaining = [CompiledClause]()
+        for (clause, other) in tests {
+            let keysMax = planning.keysPerRow * min(candidates.count, planning.manyRows)
+            let fewer = try other?.filter(candidates, postings, keysMax: keysMax)
+            candidates = fewer ?? candidates
+            if fewer == nil || other?.isExact == false { remaining.append(clause) }
+        }
+        return Driver(
+            sought: SoughtRows(seek, found: candidates), rows: candidates.count,
+            remaining: remaining)
+    }
+
+    /// A planner for a count. Since that does not end with a page, it pays to intersect more rows.
+    func forCounting() throws -> QueryPlanner {
+        guard let driver, driver.rows >= planning.manyRows, !driver.remaining.isEmpty,
+            driver.sought.seek.ordered != nil
+        else { return self }
+        let ids = try estimate(driver.sought.seek, upTo: Self.intersectedMax)
+        guard ids.count < Self.intersectedMax else { return self }
+        let tests: [Test] = try driver.remaining.map {
+            (clause: $0, seek: try ClauseSeek($0, type: type, postings.db))
+        }
+        let narrowed = try intersect(ids, of: driver.sought.seek, with: tests)
+        guard narrowed.rows < planning.manyRows else { return self }
+        var planner = self
+        planner.driver = narrowed
+        return planner
     }
 
     /// The plans to try for a page, one after the other.
@@ -139,8 +189,11 @@ struct QueryPlanner {
     /// Whether to skip a plan that would collect millions of rows, which cannot be interrupted and
     /// ties up a reader. The check takes some milliseconds, so it runs only when a plan is tried.
     func isTooMuch(_ plan: QueryPlan) throws -> Bool {
-        guard let seek = plan.collected else { return false }
-        return try estimate(seek, upTo: planning.collectMax).count == planning.collectMax
+        guard let sought = plan.collected, sought.found == nil else { return false }
+        let ids = try estimate(sought.seek, upTo: planning.collectMax)
+        guard ids.count < planning.collectMax else { return true }
+        if !sought.seek.isEstimated { sought.found = ids.sortedUniquely() }
+        return false
     }
 
     private func countAll(upTo limit: Int) throws -> Int {
@@ -181,7 +234,7 @@ struct QueryPlanner {
             source: .collected(driver.sought, sort, after: cursor), type: type, remaining: remaining
         )
         if driver.rows < planning.manyRows { return [collecting] }
-        collecting.collected = driver.sought.seek
+        collecting.collected = driver.sought
         return [collecting, inOrder()]
     }
 
@@ -206,5 +259,16 @@ struct QueryPlanner {
             if bound == planning.manyRows, scanned == nil, let best { return best }
         }
         return scanned.map { ($0, []) }
+    }
+}
+
+extension CompiledClause {
+    /// How many patients it names as alternatives.
+    fileprivate var subjectCount: Int {
+        switch self {
+        case .subject(let subjects): subjects.count
+        case .any(let parts): parts.reduce(0) { $0 + $1.subjectCount }
+        default: 0
+        }
     }
 }

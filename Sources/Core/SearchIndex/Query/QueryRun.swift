@@ -41,7 +41,7 @@ struct QueryRun {
         matcher.restartClock()
         let most = (limit ?? .max) - 1
         let subjectsMax = limit == nil ? Int.max : matcher.scope.countedPatientsMax
-        for planner in planners {
+        for var planner in planners {
             // Records hidden from the caller must not affect whether a total is returned.
             if matcher.scope.isWhole {
                 if let limit, try planner.hasCandidates(atLeast: limit) { return nil }
@@ -50,6 +50,7 @@ struct QueryRun {
                     continue
                 }
             }
+            planner = try planner.forCounting()
             guard var plan = try planner.countPlan() else { continue }
             let parts = plan.remaining.conjuncts
             let test = parts.count == 1 ? parts[0] : plan.remaining
