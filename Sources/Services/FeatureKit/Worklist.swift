@@ -20,8 +20,19 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
     /// An open record.
     package typealias Entry = (found: FoundRecord, item: Rule.Item)
 
+    /// A class, because each read filters and sorts them all, and an entry is slow to copy.
+    private final class Listed: Sendable {
+        let position: Int64
+        let entry: Entry
+
+        init(_ entry: Entry, at position: Int64) {
+            self.position = position
+            self.entry = entry
+        }
+    }
+
     private struct State {
-        var listed: [Identifier: (entry: Entry, position: Int64)] = [:]
+        var listed: [Identifier: Listed] = [:]
         /// The followed records whose effects are yet to be worked out.
         var changed = Set<Identifier>()
         /// Those of them that were erased or refiled, as they were before.
@@ -99,16 +110,16 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
     /// The same without waiting for a rebuild. It is complete only for the records that were
     /// written, or passed to `review`, since the start.
     package func reviewedEntries(where isWanted: (Entry) throws -> Bool) async throws -> [Entry] {
-        func wanted() throws -> [(entry: Entry, position: Int64)] {
+        func wanted() throws -> [Listed] {
             try state.withLock { $0.listed }.values.filter { try isWanted($0.entry) }
         }
         // An item that another task is judging now may be stale too.
         let turn = await turns.take([Rule.name])
         defer { turn.end() }
-        let stale = try wanted().map(\.entry).filter { try rule.isStale($0.item, of: $0.found) }
-        review(stale.map(\.found.row.record))
+        let stale = try wanted().filter { try rule.isStale($0.entry.item, of: $0.entry.found) }
+        review(stale.map { $0.entry.found.row.record })
         try await catchUp()
-        return try wanted().sorted { $0.position < $1.position }.map(\.entry)
+        return try wanted().sorted { $0.position < $1.position }.map { $0.entry }
     }
 
     /// Has records judged before the next read.
@@ -229,12 +240,12 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
             state.due.remove(record)
             return state.listed[record] != nil || state.restored.contains(record)
         }
-        var new: (entry: Entry, position: Int64)?
+        var new: Listed?
         if let found = try records.index.found(record: record), !found.row.deleted,
             let item = try await rule.item(for: found, wasListed: wasListed),
             let position = try positions(of: [record]).first
         {
-            new = ((found, item), position)
+            new = Listed((found, item), at: position)
         }
         // A rule may take a cancelled read for a missing record.
         try Task.checkCancellation()

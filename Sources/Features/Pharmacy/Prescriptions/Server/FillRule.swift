@@ -20,6 +20,8 @@ final class FillRule: WorklistRule {
     private let issuer: Issuer
     /// The records of the prescriptions that were judged. The ledger does not name them.
     private let known = Mutex<[Digest: Identifier]>([:])
+    /// The prescriptions that were found open, and that no block has changed since.
+    private let unchanged = Mutex(Set<Digest>())
 
     init(_ issuer: Issuer) { self.issuer = issuer }
 
@@ -62,23 +64,50 @@ final class FillRule: WorklistRule {
             if known.count >= Self.knownMax { known = [:] }
             known[source.id] = record
         }
-        return try isStale(item, of: found) ? nil : item
+        return try isOver(item) ? nil : item
     }
 
     func isStale(_ item: Item, of found: FoundRecord) throws -> Bool {
-        var entry = try ledger.entry(item.id) ?? WirePrescriptionState()
-        entry.terms = item.terms
-        return entry.status(atMs: ledger.nowMs).isOver
+        let isPast = item.terms.untilMs != 0 && ledger.nowMs > item.terms.untilMs
+        return try (isPast || !unchanged.withLock { $0.contains(item.id) }) && isOver(item)
+    }
+
+    /// Asks the ledger. The lock is held meanwhile, so that no call of `note` is lost.
+    private func isOver(_ item: Item) throws -> Bool {
+        try unchanged.withLock { unchanged in
+            unchanged.remove(item.id)
+            var entry = try ledger.entry(item.id) ?? WirePrescriptionState()
+            entry.terms = item.terms
+            let status = entry.status(atMs: ledger.nowMs)
+            if unchanged.count >= Self.knownMax { unchanged = [] }
+            // A lock from abroad runs out without a block.
+            if !status.isOver, status != .lockedAbroad { unchanged.insert(item.id) }
+            return status.isOver
+        }
+    }
+
+    /// Has the ledger asked again about the prescriptions that a block may have ended.
+    fileprivate func note(_ block: ExecutedBlock) {
+        // This member's departure ends them all.
+        let member = StateKey.member(ledger.access.member).bytes
+        if block.writes.contains(where: { $0.key == member }) { unchanged.withLock { $0 = [] } }
+        let prefix = StateKey.prescriptionPrefix
+        for write in block.writes where write.key.starts(with: prefix) {
+            guard let id = Digest(write.key.dropFirst(prefix.count)) else { continue }
+            unchanged.withLock { _ = $0.remove(id) }
+        }
     }
 }
 
-/// Lists a prescription again when its last fill is undone, at any pharmacy or abroad.
+/// Tells the rule of each block, and lists a prescription again when its last fill is undone, at
+/// any pharmacy or abroad.
 struct UndoObserver: BlockObserver {
     private static let crossBorder = Contracts.Name(rawValue: "crossborder")
 
     let list: Worklist<FillRule>
 
     func note(_ blocks: [ExecutedBlock]) throws {
+        for block in blocks { list.rule.note(block) }
         let ledger = list.rule.ledger
         let prefix = StateKey.prescriptionPrefix
         for block in blocks where try mayUndo(block) {

@@ -6,6 +6,9 @@ import Insurance
 struct MonthlyReport {
     private typealias Count = (name: String, code: String?, count: Int)
 
+    /// The visits that one query names.
+    private static let visitsMax = 500
+
     private let book: CashBook
     private let month: String
     private var entries: [CashEntry] = []
@@ -50,7 +53,9 @@ struct MonthlyReport {
         let clauses =
             [near, since].map { IndexClause.date(parameter: "date", anyOf: [$0]) }
             + IndexClause.counted("Encounter")
-        for visit in try await care.unaudited("Encounter", clauses) {
+        let all = try await care.unaudited("Encounter", clauses)
+        let recorded = try conditions(in: all.map(\.stored.row))
+        for visit in all {
             let start = visit.reading.time.start ?? ""
             guard (start.contains("T") ? book.day(visit.startMs) : start).hasPrefix(month) else {
                 continue
@@ -58,18 +63,40 @@ struct MonthlyReport {
             let kind = Visit.classes.shown.label(of: visit.json["class"]?["code"]?.string)
             let name = kind ?? localized("Other visit")
             visits[name, default: (name, nil, 0)].count += 1
-            try await countDiagnoses(of: visit)
+            try await countDiagnoses(of: visit, recorded[visit.stored.row.fhirID] ?? [])
         }
     }
 
+    /// The Conditions that were recorded in some visits, by the visit's id.
+    private func conditions(in visits: [VersionRow]) throws -> [String: [FoundRecord]] {
+        let index = care.records.index
+        var conditions = [String: [FoundRecord]]()
+        for start in stride(from: 0, to: visits.count, by: Self.visitsMax) {
+            let targets = visits[start...].prefix(Self.visitsMax).map {
+                ReferenceMatch(type: $0.type, id: $0.fhirID)
+            }
+            let clause = IndexClause.reference(parameter: "encounter", anyOf: targets)
+            for found in try index.ownRecords("Condition", [clause]) {
+                let entries = try index.ask { try $0.entries(found.row.record) }
+                for entry in entries where entry.parameter == "encounter" {
+                    guard case .reference(_, let id) = entry.value else { continue }
+                    conditions[id, default: []].append(found)
+                }
+            }
+        }
+        return conditions
+    }
+
     /// Each diagnosis counts once in a visit, whether it is new or was on the problem list.
-    private mutating func countDiagnoses(of visit: CareRecord) async throws {
+    private mutating func countDiagnoses(of visit: CareRecord, _ recorded: [FoundRecord])
+        async throws
+    {
         let named = visit.json.items("diagnosis").compactMap {
             $0.reference("condition")?.id(ofType: "Condition")
         }
         let index = care.records.index
         let all =
-            try index.ownRecords("Condition", [.inVisit(visit.stored.row)])
+            try recorded
             + (named.isEmpty ? [] : index.ownRecords("Condition", [.fhirId(anyOf: named)]))
         var seen = Set<String>()
         let subjects = all.isEmpty ? [] : try index.subjects(of: visit.stored.row)
