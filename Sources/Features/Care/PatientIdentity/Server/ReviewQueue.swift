@@ -68,13 +68,9 @@ final class ReviewQueue: Sendable {
         let all = state.withLock { $0.scores }.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
         var found = [QueuedPair]()
         var places = [PatientPair: Int]()
+        var filter = PairFilter(reader)
         for (pair, _) in all where found.count < count {
-            let rows = try [pair.first, pair.second].compactMap {
-                try links.access.records.index.found(record: $0)
-            }
-            guard try rows.allSatisfy({ try reader.judge($0, .read).decision.isPermitted }) else {
-                continue
-            }
+            guard try filter.admits(pair) else { continue }
             guard let (queued, people) = try pending(pair) else {
                 state.withLock { $0.scores[pair] = nil }
                 continue
