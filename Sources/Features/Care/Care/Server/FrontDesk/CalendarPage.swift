@@ -161,8 +161,9 @@ struct CalendarPage: CareHandler {
         let slots = agenda.booked + agenda.freeSlots(afterMs: nowMs)
         var columns = [TimeGrid.Column]()
         for day in days {
-            let own = slots.filter { $0.start.day == day.day }
-            let working = own + agenda.sessions.filter { $0.start.day == day.day }
+            let date = day.date
+            let own = slots.filter { $0.start.date == date }
+            let working = own + agenda.sessions.filter { $0.start.date == date }
             for clinician in view.person == nil ? Set(working.map(\.clinician)) : [view.person] {
                 var entries = [TimeGrid.Entry]()
                 for slot in own where slot.clinician == clinician {
@@ -198,8 +199,9 @@ struct CalendarPage: CareHandler {
         let change = StatusChange.appointment
         let isOpen = change.applies(to: record)
         let isDeceased =
-            try record.stored.sidecar.patient.map(reader.access.isDeceased(subject:)) == true
-        let sharing = slot.clinician == nil ? 0 : agenda.overlapping(slot).count
+            try isOpen
+            && record.stored.sidecar.patient.map(reader.access.isDeceased(subject:)) == true
+        let sharing = isOpen && slot.clinician != nil ? agenda.overlapping(slot).count : 0
         let states = [
             "fulfilled": localized("Came"), "noshow": localized("No-show"),
             "pending": localized("Pending"),
