@@ -19,7 +19,7 @@ import SignIn
 extension ConsoleHandler {
     func patientPage() async throws -> Response {
         // A feature's side panel reads these.
-        try parameters.requireOnly(["write", "renew", "change", "visits"])
+        try parameters.requireOnly(["write", "renew", "change", "visits", "bills"])
         let reader = try reader
         let id = try call.resourceID(0)
         if try reader.needsReason(forPatient: id) { return .redirect("/chart-openings/\(id)") }

@@ -24,6 +24,27 @@ import Testing
         }
     }
 
+    @Test func aChartListsTheLatestBillsAndEveryUnpaidOne() async throws {
+        try await Clinic.with { clinic in
+            func invoice(_ id: String, _ status: String, year: Int) -> (String, String, String) {
+                let elements = """
+                    ,"subject":{"reference":"Patient/41"},"status":"\(status)",
+                    "date":"\(year)-01-01","totalGross":{"value":40,"currency":"EUR"}
+                    """
+                return ("Invoice", id, elements)
+            }
+            try await clinic.putAll([invoice("b0", "issued", year: 2000)])
+            try await clinic.putAll((1...22).map { invoice("b\($0)", "balanced", year: 2000 + $0) })
+            for (query, count) in [("", 21), ("?bills=all", 23)] {
+                let reply = try await clinic.doctor.get("/patients/41" + query)
+                let listed = reply.text.matches(of: /href="\/care\/invoices\/b(\d+)"/)
+                    .compactMap { Int($0.1) }
+                #expect(listed.count == count && listed.contains(0))
+                #expect(reply.shows("Show all bills") == query.isEmpty)
+            }
+        }
+    }
+
     @Test func aLargeRecallListsEverybody() async throws {
         try await Clinic.with { clinic in
             let count = Soak.times(510, long: 2_000)

@@ -7,14 +7,44 @@ struct PatientBills: CareHandler {
 
     init(care: CareReader) { self.care = CashDesk(care: care).care }
 
-    /// Those that the caller may read, the newest first.
-    private func bills(of subjects: [Identifier]) async throws -> (shown: [Bill], hidden: Int) {
+    /// How many of the newest bills a chart lists until all are asked for.
+    private static let recentMax = 20
+
+    /// Of those that the caller may read, the latest and all unpaid ones, the newest first.
+    private func bills(of subjects: [Identifier], latest limit: Int = PatientBills.recentMax)
+        async throws -> (shown: [Bill], hidden: Int, hasOlder: Bool)
+    {
+        let invoices =
+            try subjects.flatMap { try records.index.records(ofSubject: $0, type: "Invoice") }
+            .compactMap { try records.index.found(record: $0.record) }
+            .filter { $0.data.share == nil }
+        let older = try beyond(limit, of: invoices)
+        let cut = Set(older.map(\.row.record))
+        let issued = try records.index.ownRecords(
+            "Invoice", [.subject(anyOf: subjects), .status(["issued"])])
+        let unpaid = Set(issued.map(\.row.record))
+        // An altered invoice can be unpaid whatever its newest version says.
+        let wanted = invoices.filter {
+            !cut.contains($0.row.record) || unpaid.contains($0.row.record) || $0.row.version > 1
+        }
         let desk = CashDesk(care: care)
-        let all = try await desk.bills(
-            subjects.flatMap { try records.index.records(ofSubject: $0, type: "Invoice") }
-                .compactMap { try records.index.found(record: $0.record) })
+        let all = try await desk.bills(wanted).filter {
+            $0.isOpen || !cut.contains($0.current.record)
+        }
         let shown = try all.reversed().filter(desk.mayShow)
-        return (shown, all.count - shown.count)
+        return (shown, all.count - shown.count, try older.contains(where: reader.mayRead))
+    }
+
+    /// What is left after the latest invoices. Hidden ones do not count, so that the length of the
+    /// list does not reveal them.
+    private func beyond(_ limit: Int, of invoices: [FoundRecord]) throws -> [FoundRecord] {
+        guard invoices.count > limit else { return [] }
+        var rest = invoices.sorted { $0.data.dataMs < $1.data.dataMs }
+        var readable = 0
+        while readable < limit, let found = rest.popLast() {
+            if try reader.mayRead(found) { readable += 1 }
+        }
+        return rest
     }
 
     private static func balance(_ bills: [Bill]) -> String? {
@@ -26,8 +56,10 @@ struct PatientBills: CareHandler {
         var layout = ChartLayout()
         let isStaff = care.may(CareRoles.reception)
         guard isStaff || care.may([.patient, .guardian]), !patient.isCopy else { return layout }
-        let (bills, hidden) = try await bills(
-            of: reader.combined(patient.stored.row.record).subjects)
+        let showsAll = try parameters.value("bills") == "all"
+        let (bills, hidden, hasOlder) = try await bills(
+            of: reader.combined(patient.stored.row.record).subjects,
+            latest: showsAll ? .max : Self.recentMax)
         guard isStaff || !bills.isEmpty else { return layout }
         let rows = try bills.map { bill -> [Cell] in
             let items =
@@ -58,6 +90,10 @@ struct PatientBills: CareHandler {
                         localized("Status"), localized("Total"), localized("Paid"),
                         localized("To pay"),
                     ], rows: rows)
+                if hasOlder {
+                    html.buttonRow(
+                        localized("Show all bills"), "/patients/\(patient.id)?bills=all#bills")
+                }
                 if isStaff {
                     html.buttonRow(localized("Cash invoice"), EntryForm.invoice.path(patient.id))
                 }
