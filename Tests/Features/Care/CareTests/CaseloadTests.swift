@@ -244,6 +244,41 @@ import Testing
         }
     }
 
+    @Test func theQueueCostsTheSameWithMorePatientsInCare() async throws {
+        try await withDefaults { net in
+            let site = net[0]
+            let staff = [try await site.enrol(.nurse), try await site.enrol(.nurse)]
+            try await organise(staff, at: site)
+            let now = Instant.format(Int64(net.nowMs))
+            func encounter(_ id: Int, _ status: String, _ kind: String, nurse: Int) -> String {
+                let end = status == "finished" ? #","end":"\#(now)""# : ""
+                let state =
+                    #","status":"\#(status)","class":{"code":"\#(kind)"},"#
+                    + #""period":{"start":"\#(now)"\#(end)},"#
+                    + #""participant":[{"individual":{"reference":"Practitioner/\#(nurse)"}}]"#
+                let bed = nurse == 0 ? "bed-a" : "bed-b"
+                return entry("Encounter", "\(id)", visit(of: id, at: bed, state))
+            }
+            func steps() async throws -> Int {
+                let before = try site.node.workCounts()
+                let page = try await staff[0].get("/care/queue")
+                let steps = try (site.node.workCounts() - before).indexSteps
+                #expect(page.shows("Reed") && page.shows("Some open visits are not listed."))
+                return steps
+            }
+            let waiting = [0, 1].map { encounter($0, "arrived", "AMB", nurse: $0) }
+            let stays = (2..<Self.patients).map { encounter($0, "in-progress", "IMP", nurse: 1) }
+            try await write(waiting + stays, as: site.administrator)
+            let small = try await min(steps(), steps())
+            let seen = (20..<120).map { encounter($0, "finished", "AMB", nurse: 0) }
+            try await write(charts(20..<120) + seen, as: site.administrator)
+            // Background work is counted too, and ends.
+            var large = try await steps()
+            for _ in 0..<40 where large > 2 * small { large = try await steps() }
+            #expect(large <= 2 * small)
+        }
+    }
+
     @Test func otherPatientsCostANurseNothingAndHerListsSaySo() async throws {
         try await withDefaults { net in
             let site = net[0]

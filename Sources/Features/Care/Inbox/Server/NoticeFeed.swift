@@ -206,6 +206,8 @@ extension AccessControl {
             return seenMs == receipt.atMs
                 ? receipt.number > first.receipts : seenMs > first.seenMs && seenMs <= last.seenMs
         }
+        let person = request.caller.person
+        let isOwn = try isPatient(person, subject)
         var found = [PatientNotification]()
         var before: UInt64?
         repeat {
@@ -214,8 +216,7 @@ extension AccessControl {
                 of: subject, newest: AccessControl.receiptsMax, before: before,
                 until: { $0.number <= first.receipts && $0.atMs <= oldestMs })
             for receipt in page.receipts where try isNew(receipt) {
-                let person = request.caller.person
-                if let notice = try notice(receipt, to: person, hiding: classes) {
+                if let notice = try notice(receipt, to: person, isOwn: isOwn, hiding: classes) {
                     found.append(PatientNotification(notice: notice, subject: subject))
                 }
             }

@@ -106,12 +106,14 @@ extension AccessControl {
     ///
     /// - Parameters:
     ///   - person: the recipient. Reads by others who act for the patient do produce a notice.
+    ///   - isOwn: whether the recipient is the event's patient.
     ///   - classes: the hidden sensitivity classes, as `withheld` takes them.
     func notice(
-        _ receipt: WireAccessReceipt, to person: Identifier, hiding classes: Choice<Sensitivity>
+        _ receipt: WireAccessReceipt, to person: Identifier, isOwn: Bool,
+        hiding classes: Choice<Sensitivity>
     ) throws -> Notice? {
         if let act = GuardianAct(receipt) {
-            guard try isPatient(person, Identifier(receipt.subject)) else { return nil }
+            guard isOwn else { return nil }
             return Notice(kind: .guardian(act), atMs: receipt.atMs, about: String(receipt.number))
         }
         if receipt.rule == AccessStep.own.rawValue {
@@ -136,7 +138,7 @@ extension AccessControl {
                 kind: .emergency, atMs: receipt.atMs, about: Hex.encode(receipt.basis))
         }
         guard try withheld(receipt, hiding: classes) == nil,
-            try !isOfPrivateRecords(receipt) || isPatient(person, Identifier(receipt.subject))
+            try isOwn || !isOfPrivateRecords(receipt)
         else { return nil }
         // Break-glass access by this member's own staff hands nothing over.
         if receipt.rule == AccessStep.emergency.rawValue, !receipt.hasTold,
@@ -162,7 +164,8 @@ extension AccessControl {
             }
     }
 
-    private func isPatient(_ person: Identifier, _ subject: Identifier?) throws -> Bool {
+    /// Whether a person is this patient, and does not merely act for them.
+    func isPatient(_ person: Identifier, _ subject: Identifier?) throws -> Bool {
         try records.patients(ofPerson: person).contains {
             try records.index.subject(of: $0.record) == subject
         }
@@ -173,6 +176,8 @@ extension AccessControl {
         about subject: Identifier, to request: AccessRequest, sinceMs: UInt64
     ) throws -> Latest {
         let classes = request.unseen[subject, default: .none]
+        let person = request.caller.person
+        let isOwn = try isPatient(person, subject)
         var reads = [Notice]()
         var hasMore = false
         var others = [Identifier: Int]()
@@ -184,8 +189,7 @@ extension AccessControl {
             let page = try log.receipts(
                 of: subject, newest: AccessControl.noticesMax, before: before)
             for receipt in page.receipts {
-                guard
-                    let notice = try notice(receipt, to: request.caller.person, hiding: classes)
+                guard let notice = try notice(receipt, to: person, isOwn: isOwn, hiding: classes)
                 else { continue }
                 if let other = Identifier(receipt.member), other != member,
                     notice.kind != .emergency
