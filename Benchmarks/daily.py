@@ -7,7 +7,6 @@ costs the node at both sizes, the worst first. docs/design/testing.md describes 
 import argparse
 import json
 import os
-import shutil
 import signal
 import socket
 import subprocess
@@ -99,16 +98,10 @@ def generate(options: argparse.Namespace, folder: Path, scale: int) -> Hospital:
 
 def found(options: argparse.Namespace, folder: Path, scale: int) -> None:
     """Leaves a loaded hospital in `folder`."""
-    kept = options.keep and options.keep / f"{options.patients * scale}-patients"
-    if kept and kept.exists():
-        shutil.copytree(kept, folder)
-        return
     with cairn(options.cairn, folder / "data", "--member", "Hospital") as node:
         meter = Meter(node, counts=False)
         enrol(User(meter, node.administrator_wallet), folder)
         load(User(meter, folder / "doctor.wallet"), generate(options, folder, scale))
-    if kept:
-        shutil.copytree(folder, kept)
 
 
 def join(stack: ExitStack, administrator: User) -> User:
@@ -258,7 +251,6 @@ def main() -> None:
     parser.add_argument("--beds", type=int, default=100, help="of both hospitals (100)")
     parser.add_argument("--turns", type=int, default=TURNS_MAX, choices=range(1, TURNS_MAX + 1),
                         help=f"repeats of each timing ({TURNS_MAX})")
-    parser.add_argument("--keep", type=Path, help="a folder that keeps the loaded hospitals for later runs")
     parser.add_argument("--check", action="store_true", help="count work instead of timing it, and fail if it grows")
     parser.add_argument("--short", action="store_true", help="leave out most writes, and the costliest reads")
     options = parser.parse_args()
