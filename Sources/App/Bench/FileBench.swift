@@ -20,7 +20,8 @@ enum FileBench {
                 let start = ContinuousClock.now
                 let answer = try await sender.send(file) { _ in }
                 let sent = ContinuousClock.now
-                try await get(answer.header("location") ?? "", client)
+                let location = answer.header("location") ?? ""
+                try await get(location.replacing(server.address, with: ""), client)
                 up.add(sent - start)
                 down.add(ContinuousClock.now - sent)
                 kilobytes = max(kilobytes, server.residentKilobytes())

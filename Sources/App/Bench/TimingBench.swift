@@ -13,11 +13,14 @@ enum TimingBench {
         defer { server.stop() }
         let hidden = ids()
         let absent = ids()
-        try await server.withClient { client, wallet in
+        let doctor = try await server.withClient { client, wallet in
             try await load(hidden, client)
-            try await hide(client, wallet)
+            return try await enrolDoctor(client, by: wallet)
         }
-        let requests = PreparedRequests(server: server.address, token: try await server.token())
+        let token = try await CairnHTTPClient.with(
+            server: server.address, credentials: .wallet(doctor)
+        ) { try await $0.token().token }
+        let requests = PreparedRequests(server: server.address, token: token)
         let clock = ContinuousClock()
         let start = clock.now
         let whole = Duration.seconds(seconds)
@@ -84,14 +87,21 @@ enum TimingBench {
         _ = try await client.send(.json(.post, "/fhir", JSONObject.transaction(entries).bytes))
     }
 
-    /// Sets an access policy under which staff see only the patients they treat.
-    private static func hide(_ client: CairnHTTPClient, _ wallet: Wallet) async throws {
-        try await client.grant(.privacyOfficer, to: wallet)
-        var policy = WireAccessPolicy()
-        policy.needsRelationship = true
-        policy.relationshipDays = 30
-        _ = try await ConsentContractCommand.policy(policy).submit(
-            client, wallet, witness: nil, "main")
+    /// Enrols somebody who treats nobody. The administrator treats the patients whom she wrote.
+    private static func enrolDoctor(_ client: CairnHTTPClient, by administrator: Wallet)
+        async throws -> Wallet
+    {
+        let key = WalletKey.generate()
+        let doctor = try Wallet(
+            network: administrator.network, person: Fresh.identifier(), member: nil,
+            label: "Doctor", server: nil, keys: [key])
+        let command = PeopleCommand.enrol(
+            person: doctor.person, member: try await client.ownMember(),
+            keys: [try PublicKey(scheme: key.stampScheme, bytes: key.publicKey.bytes)],
+            roles: [Role.practitioner.rawValue])
+        try await client.submit(
+            command.bytes, to: "people", version: command.version, administrator, channel: "main")
+        return doctor
     }
 
     // MARK: Asking
