@@ -20,8 +20,7 @@ enum FileBench {
                 let start = ContinuousClock.now
                 let answer = try await sender.send(file) { _ in }
                 let sent = ContinuousClock.now
-                let location = answer.header("location") ?? ""
-                try await get(location.replacing(server.address, with: ""), client)
+                try await get(URL(string: answer.header("location") ?? "")?.path() ?? "", client)
                 up.add(sent - start)
                 down.add(ContinuousClock.now - sent)
                 kilobytes = max(kilobytes, server.residentKilobytes())
