@@ -48,7 +48,7 @@ UNITS = {"cpu_seconds": ("CPU ms", 1000), "written_bytes": ("kB written", 0.001)
          "written_pages": ("Pages written", 1), "opened_versions": ("Versions opened", 1)}
 # What --check lets grow, with the reason. This list should only shrink.
 KNOWN_TO_GROW = {
-    "doctor: GET /fhir": "a total counts the records of up to 200 patients",
+    "doctor: GET /fhir": "it lists the doctor's patients, who are ten times as many",
     "doctor: GET /fhir/Patient?_count=10": "the same",
     "doctor: GET /fhir/Observation?_sort=-_lastUpdated&_count=10": "the same",
     "doctor: GET /fhir/Observation/_history?_count=10": "it sorts a type that has fewer than 20,000 records",
@@ -57,10 +57,9 @@ KNOWN_TO_GROW = {
     "doctor: GET /care/cash-book.csv?month": "the same",
     "doctor: GET /care/invoices?earlier": "it looks through up to 250 closed visits",
     "pharmacist: GET /pharmacy": "a small hospital does not fill its page, whose lines each look up a team",
-    "interface: HL7 ADT^A01 (long chart)": "a changed Patient's recent results are judged again",
-    "patient: GET /inbox": "it lists the whole chart to find what was written",
-    "patient: GET /home": "it opens up to 200 results",
-    "patient: GET /patients/{id}/test-results (long chart)": "the same",
+    "patient: GET /inbox": "it reads audit events until it has 500 notices",
+    "patient: GET /home": "the same",
+    "patient: GET /patients/{id}/test-results (long chart)": "a short chart may not fill its page",
     "patient: GET /patients/{id}/access-log (long chart)": "it looks up each record that its events name",
     "officer: GET /access-report": "it reviews every read of its period",
     "officer: GET /access-report?days": "the same",

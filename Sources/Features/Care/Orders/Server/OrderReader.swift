@@ -6,9 +6,6 @@ package struct OrderReader: Sendable {
     private var records: Records { reader.records }
     private var access: AccessControl { reader.access }
 
-    /// Of one type, for one order: more than any panel has values.
-    private static let partsMax = 500
-
     /// An order with its results.
     ///
     /// - Throws: `NodeError.notFound` alike where it is unknown or hidden.
@@ -20,7 +17,7 @@ package struct OrderReader: Sendable {
     /// What is based on an order, and the values that its reports name.
     func result(of order: Order) async throws -> OrderResult {
         let found = try ResultPart.types.flatMap {
-            try reader.find($0, [.basedOn([order.id])], limit: Self.partsMax)
+            try reader.find($0, [.basedOn([order.id])], limit: .max)
         }
         var parts = try await access.parts(reader.opened(all: found))
         let named = parts.flatMap(\.valueIDs)
@@ -40,7 +37,7 @@ package struct OrderReader: Sendable {
 
     /// The visible ones of a report's Observations, unless they were moved to another patient.
     func values(_ ids: [String], of report: ResultPart) async throws -> [ResultPart] {
-        let found = try ids.prefix(Self.partsMax).compactMap {
+        let found = try ids.compactMap {
             try reader.referenced(type: "Observation", id: $0)
         }
         return try await access.parts(reader.opened(all: found)).filter {
