@@ -22,6 +22,27 @@ import Testing
         #expect(schedule.sinceMs(at: nowMs) == nowMs - 4_000 - QuestionSchedule.overlapMs)
     }
 
+    @Test func pagesBringEachCorrectionOnce() {
+        // Many share a moment, as those of one import do.
+        let all = (0..<CorrectionQuestion.entriesMax + 7).map {
+            CorrectionLog.Entry(
+                record: "\($0)", version: 2, correction: .amend, patient: "",
+                atMs: UInt64(1 + $0 % 3))
+        }
+        var received = [String]()
+        var next: CorrectionQuestion? = CorrectionQuestion(sinceMs: 1)
+        while let question = next {
+            let answer = question.page(of: all) { $0 }
+            #expect(answer.count <= CorrectionQuestion.entriesMax)
+            received += answer.map(\.record)
+            next = question.next(after: answer)
+            // An earlier release gives the same page again.
+            #expect(next?.next(after: answer) == nil)
+        }
+        #expect(received.count == all.count)
+        #expect(Set(received).count == all.count)
+    }
+
     @Test func aReaderAtAnotherMemberIsTold() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let doctor = network[0].administrator

@@ -54,10 +54,6 @@ final class CorrectionLog: Sendable {
         var schedules: [Identifier: QuestionSchedule] = [:]
     }
 
-    private struct Question: Codable {
-        let sinceMs: UInt64
-    }
-
     private let access: AccessControl
     private let state = Mutex(State())
     /// The nodes that have written records since the worker's last round.
@@ -72,8 +68,6 @@ final class CorrectionLog: Sendable {
     static let keptMs = Duration.days(30).ms
     /// By default, a node that is cut off from the others stops serving its copies after this long.
     private static let staleMs = Duration.hours(1).ms
-    /// The limit on entries in one search or answer, because a member call carries 4 MiB.
-    private static let entriesMax = 20_000
     /// The limit on audit logs that are scanned during one request. The worker scans the rest.
     private static let scansMax = 64
     private static let callName = "corrections"
@@ -128,7 +122,7 @@ final class CorrectionLog: Sendable {
         func changed(_ type: String, _ clause: IndexClause) throws -> [VersionRow] {
             let query = IndexQuery(
                 type: type, clauses: [clause, .changed(sinceMs: since), CopyMark.absent],
-                limit: CorrectionLog.entriesMax)
+                limit: .max)
             return try index.rows(query, in: .whole).map(\.row)
         }
         var rows: [VersionRow] = []
@@ -235,10 +229,18 @@ final class CorrectionLog: Sendable {
     // MARK: Other members' corrections
 
     private func ask(_ member: Identifier, sinceMs: UInt64) async throws {
-        let entries: [Entry] = try await access.services[MemberCalls.self].ask(
-            member, CorrectionLog.callName, Question(sinceMs: sinceMs))
+        var next: CorrectionQuestion? = CorrectionQuestion(sinceMs: sinceMs)
+        while let question = next {
+            let entries: [Entry] = try await access.services[MemberCalls.self].ask(
+                member, CorrectionLog.callName, question)
+            try keep(entries, of: member)
+            next = question.next(after: entries)
+        }
+    }
+
+    private func keep(_ entries: [Entry], of member: Identifier) throws {
         let now = access.clock()
-        for entry in entries.prefix(CorrectionLog.entriesMax) {
+        for entry in entries {
             guard let record = Identifier(hex: entry.record) else { continue }
             let key = Key(record: record, version: entry.version)
             guard state.withLock({ $0.events[key] == nil }),
@@ -268,15 +270,15 @@ extension CorrectionLog: MemberCallHandler {
     /// A member learns only of records that it has reported a read of.
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         guard call.name == CorrectionLog.callName else { return nil }
-        let sinceMs = try call.question(as: Question.self).sinceMs
+        let question = try call.question(as: CorrectionQuestion.self)
         let isMeant = { [own = access.member] (event: Event) in
-            event.custodian == own && event.entry.atMs >= sinceMs
+            event.custodian == own && question.covers(event.entry)
         }
         try await discover()
         await scan { isMeant($0) && $0.members[call.member] == nil }
-        let events = state.withLock { $0.events }.values
+        let read = state.withLock { $0.events }.values
             .filter { isMeant($0) && $0.members[call.member] != nil }
-            .sorted { $0.entry.atMs > $1.entry.atMs }.prefix(Self.entriesMax)
+        let events = question.page(of: read, by: \.entry)
         for event in events where !event.told.contains(call.member) {
             try await access.logHandOver(
                 of: event.record, about: event.subject, to: call.member,
