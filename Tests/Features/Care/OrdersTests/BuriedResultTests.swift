@@ -96,6 +96,43 @@ extension BuriedResultTests {
         }
     }
 
+    @Test func anOldResultThatIsIssuedTodayIsNewsOnlyIfSomethingAwaitsIt() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let ward = try await Ward(network)
+            func time(daysAgo: Int) -> String {
+                Instant.format(Int64(network.nowMs) - Duration.days(daysAgo).signedMs)
+            }
+            func value(daysAgo: Int64, _ status: String = "final") -> String {
+                ward.result("2823-3", "7.5 mmol/L", status: status, daysAgo: daysAgo)
+                    + #","issued":"\#(time(daysAgo: 0))""#
+            }
+            func visit(_ status: String, daysAgo: Int) -> String {
+                #""status":"\#(status)","class":{"code":"IMP"},"#
+                    + #""period":{"start":"\#(time(daysAgo: daysAgo))"}"#
+            }
+            let years = value(daysAgo: 1_000)
+            try await ward.write([
+                ("Encounter/stay", visit("in-progress", daysAgo: 200)),
+                ("Encounter/former", visit("finished", daysAgo: 1_001)),
+                ("ServiceRequest/closed", Ward.order("completed")),
+                ("ServiceRequest/open", Ward.order("active")),
+                ("Observation/imported", years), ("Observation/corrected", years),
+                ("Observation/closed", years + "," + Ward.basedOn("closed")),
+                ("Observation/open", years + "," + Ward.basedOn("open")),
+                ("Observation/stay", value(daysAgo: 150)),
+            ])
+            try await ward.write([("Observation/corrected", value(daysAgo: 1_000, "corrected"))])
+            try await ward.write(
+                [
+                    ("Observation/slow", value(daysAgo: 100)),
+                    ("Observation/past", value(daysAgo: 150)),
+                ], of: "42")
+            let inbox = try await ward.doctor.page("/inbox")
+            let listed = inbox.matches(of: /\/(?:results\/Observation|orders)\/(\w+)/)
+            #expect(Set(listed.map { String($0.1) }) == ["corrected", "open", "slow", "stay"])
+        }
+    }
+
     @Test func aSignThatJoinsAnAcknowledgedCriticalSetAwaitsADoctor() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let ward = try await Ward(network)

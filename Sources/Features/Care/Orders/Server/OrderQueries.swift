@@ -81,20 +81,6 @@ extension RecordIndex {
         return try all("DiagnosticReport", [.reference(parameter: "result", anyOf: [value])])
     }
 
-    /// Whether a result, or a report that names it, was issued no more than so long ago.
-    func wasIssued(_ result: FoundRecord, withinDays days: Int, of nowMs: UInt64) throws -> Bool {
-        let issued = IndexClause.issued(withinDays: days, of: nowMs)
-        return try holds([issued], result)
-            || reports(naming: result.row).contains { try holds([issued], $0) }
-    }
-
-    /// Whether a result was both taken and issued long before it arrived.
-    func mayBeHistory(_ result: FoundRecord) throws -> Bool {
-        let arrivedMs = UInt64(clamping: result.row.lastUpdatedMs)
-        return try result.wasOldOnArrival
-            && !wasIssued(result, withinDays: FoundRecord.historyDays, of: arrivedMs)
-    }
-
     /// The ids of the ServiceRequests that results are based on, without opening them. Asking for
     /// orders by `hasResult` would look at every order that there ever was.
     func orderIDs(of results: [FoundRecord]) throws -> [String] {
@@ -106,15 +92,6 @@ extension RecordIndex {
                 return id
             }
         }
-    }
-}
-
-extension FoundRecord {
-    /// A result that was this old on arrival may be imported history.
-    static let historyDays = 30
-
-    var wasOldOnArrival: Bool {
-        data.dataMs < row.lastUpdatedMs - Duration.days(Self.historyDays).signedMs
     }
 }
 

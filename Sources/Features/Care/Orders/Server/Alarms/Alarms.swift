@@ -24,7 +24,6 @@ final class Alarms: RecordNoticeSource {
     /// bounds its CPU share. A new critical record ends that at once.
     private static let quickSearch = Duration.milliseconds(50)
     private static let reuseFactor = 20
-    private static let openVisit = ["arrived", "triaged", "in-progress", "onleave"]
 
     /// What a patient's sets were formed from.
     private struct Basis: Equatable {
@@ -195,8 +194,9 @@ final class Alarms: RecordNoticeSource {
         let read = mustRead ? found : nil
         guard let subject = found.data.subject else { return [] }
         let about: [IndexClause] = [.subject(anyOf: [subject]), CopyMark.absent]
+        let isOpen = IndexClause.status(RecordReader.openVisitStates)
         let visits = try await access.resources(
-            access.records.index.all("Encounter", about + [.status(Self.openVisit)]))
+            access.records.index.all("Encounter", about + [isOpen]))
         let present = visits.flatMap { $0.items("participant") }.filter {
             ($0.period("period")?.endMs ?? .max) >= found.row.lastUpdatedMs
         }

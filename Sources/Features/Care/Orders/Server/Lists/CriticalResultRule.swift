@@ -21,7 +21,7 @@ final class CriticalResultRule: WorklistRule {
     }
 
     static let name = "critical-results"
-    /// A result that was taken and issued before this time is history.
+    /// A result that was taken before this time is history, unless it is a late one.
     private static let currentDays = CriticalResults.recentDays + FoundRecord.historyDays
     /// Later results of a test that are searched for one with a value.
     private static let repetitionsMax = 20
@@ -44,11 +44,12 @@ final class CriticalResultRule: WorklistRule {
         guard try index.holds([recentlyWritten, noVitalSign(found.row.type)], found) else {
             return false
         }
-        return try index.holds([current], found)
-            || index.wasIssued(found, withinDays: Self.currentDays, of: access.clock())
+        let nowMs = access.clock()
+        return try index.holds([.taken(withinDays: Self.currentDays, of: nowMs)], found)
+            || index.isLate(found, withinDays: Self.currentDays, of: nowMs)
     }
 
-    /// The same, without the values that are recent only through their report.
+    /// Matches all of those, except the values that are recent only through their report.
     private func recent(_ type: String) -> [IndexClause] {
         [recentlyWritten, current, noVitalSign(type)]
     }
