@@ -48,6 +48,9 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
         /// What the list was built for; `nil` until it is.
         var revision: String?
         var failures: [Identifier: any Error] = [:]
+        /// Whether an open record was judged since `sequel` was last scheduled.
+        var isAltered = false
+        var sequel: (@Sendable () async throws -> Void)?
     }
 
     /// The list as the index stores it.
@@ -59,7 +62,7 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
         var lastWrite: Int64?
     }
 
-    private enum Job { case catchUp, save }
+    private enum Job { case catchUp, sequel, save }
 
     /// Between two saves. After a crash, the rule's candidates cover this time.
     private static var savePause: Duration { .hours(1) }
@@ -120,6 +123,12 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
         review(stale.map { $0.entry.found.row.record })
         try await catchUp()
         return try wanted().sorted { $0.position < $1.position }.map { $0.entry }
+    }
+
+    /// Has some work done in the background whenever a start or a write has changed the list, for
+    /// what must follow it although nobody reads it. A list has one such sequel.
+    package func afterChanges(_ sequel: @escaping @Sendable () async throws -> Void) {
+        state.withLock { $0.sequel = sequel }
     }
 
     /// Has records judged before the next read.
@@ -250,6 +259,7 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
         // A rule may take a cancelled read for a missing record.
         try Task.checkCancellation()
         state.withLock { [new] state in
+            if wasListed || new != nil { state.isAltered = true }
             state.listed[record] = new
             state.restored.remove(record)
         }
@@ -301,7 +311,15 @@ extension Worklist: BackgroundWorker, ClosableService {
                 let turn = await turns.take([Rule.name])
                 defer { turn.end() }
                 try await catchUp()
+                let isAltered = state.withLock { state in
+                    defer { state.isAltered = false }
+                    return state.isAltered
+                }
+                if isAltered { queue.add(.sequel) }
                 if let failure = state.withLock({ $0.failures.values.first }) { throw failure }
+            case .sequel:
+                let sequel = state.withLock { $0.sequel }
+                try await sequel?()
             case .save:
                 queue.add(.save, after: Self.savePause)
                 FailureLog.attempt("saving a worklist") { try save(isStopping: false) }

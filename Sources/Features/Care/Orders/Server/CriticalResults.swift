@@ -41,7 +41,10 @@ final class CriticalResults: ResultSource {
     let signs = SignCache()
     private let list: Worklist<CriticalResultRule>
 
-    init(_ context: NodeContext) { list = Worklist(CriticalResultRule(context), context) }
+    init(_ context: NodeContext) {
+        list = Worklist(CriticalResultRule(context), context)
+        list.afterChanges { [weak self] in _ = try await self?.withoutRequester(nil) }
+    }
 
     var access: AccessControl { list.rule.access }
     var acknowledgements: PatientRecordStore<ResultAcknowledgement> { list.rule.acknowledgements }

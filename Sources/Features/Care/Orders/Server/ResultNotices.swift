@@ -63,7 +63,10 @@ final class ResultNotices: RecordNoticeSource {
     /// Kept in memory alone: a restart repeats the mails about what is still unacknowledged.
     private let mailed = Mutex((atMs: UInt64(0), mails: Set<Mail>()))
 
-    init(_ tracker: ResultTracker) { self.tracker = tracker }
+    init(_ tracker: ResultTracker) {
+        self.tracker = tracker
+        tracker.results.afterChanges { [weak self] in _ = try await self?.pending() }
+    }
 
     /// What awaits the reader's caller, as far as they may read it.
     func awaiting(_ reader: RecordReader) async throws -> [PendingResult] {

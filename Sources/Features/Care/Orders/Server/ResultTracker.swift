@@ -4,7 +4,7 @@ import CairnKit
 final class ResultTracker: Sendable {
     let access: AccessControl
     let openOrders: Worklist<OpenOrderRule>
-    private let results: Worklist<PendingResultRule>
+    let results: Worklist<PendingResultRule>
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext) {

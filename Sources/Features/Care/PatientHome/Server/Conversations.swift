@@ -87,6 +87,29 @@ final class Conversations: Sendable {
     func waiting(for reader: RecordReader) async throws -> [Entry] {
         let caller = reader.request.caller
         guard !Self.clinicians.isDisjoint(with: caller.roles) else { return [] }
+        try await updateAccess()
+        return try await all(Conversation.waitingKey, reader).filter {
+            $0.value.author != caller.person
+        }
+        .sorted { $0.value.waitingSinceMs < $1.value.waitingSinceMs }
+    }
+
+    /// A conversation, without an access decision. If it waits, clinicians can then open it,
+    /// although nobody has listed it.
+    func get(_ id: String, for caller: Caller) async throws -> Entry? {
+        guard let entry = try await store.get(id) else { return nil }
+        // This is a new reader, because the request's own keeps its decisions.
+        if entry.value.isWaiting, !Self.clinicians.isDisjoint(with: caller.roles),
+            let fresh = try access.listener(caller.person, .treat),
+            try permit(entry.value, fresh) == nil
+        {
+            try await updateAccess()
+        }
+        return entry
+    }
+
+    /// Puts the clinicians on the treating teams of the patients whose conversations wait.
+    private func updateAccess() async throws {
         let waiting = try await store.all(withKey: Conversation.waitingKey).map { entry in
             let refilled = try entry.value.prescription.flatMap(access.records.index.found(record:))
             let records = [entry.found, refilled].compactMap(\.self)
@@ -95,10 +118,6 @@ final class Conversations: Sendable {
                 records, for: .holders(isOrdinary ? Self.clinicians : [.practitioner]))
         }
         access.waitingWork.set(Conversation.kind, to: waiting)
-        return try await all(Conversation.waitingKey, reader).filter {
-            $0.value.author != caller.person
-        }
-        .sorted { $0.value.waitingSinceMs < $1.value.waitingSinceMs }
     }
 
     /// Whether a clinician may read it; for a refill, one who prescribes.

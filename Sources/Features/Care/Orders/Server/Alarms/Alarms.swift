@@ -45,6 +45,7 @@ final class Alarms: RecordNoticeSource {
     init(_ results: CriticalResults, _ context: NodeContext) {
         self.results = results
         signs = Worklist(AlarmingSignRule(results: results), context)
+        signs.afterChanges { [weak self] in _ = try await self?.pending() }
     }
 
     private var access: AccessControl { results.access }

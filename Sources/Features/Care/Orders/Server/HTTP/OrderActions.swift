@@ -76,7 +76,7 @@ extension OrderHandler {
             let status = isDone ? "completed" : result.hasLostResult ? "active" : order.status
             return [order.update(status: status, "extension", added)]
         }
-        return .saved(next: order.path)
+        return try await acknowledged(order.stored.row, at: order.path)
     }
 
     /// GET and POST /orders/{id}/cancel.

@@ -108,6 +108,7 @@ final class OrderHandler: RouteHandler {
 
     /// A test or an image that was ordered, with its results.
     func result(ofOrder id: String) async throws -> OrderResult {
+        try await updateAccess(unlessReading: "ServiceRequest", id: id)
         let result = try await reader.orders.result(ofOrder: id)
         guard !result.order.departments.isEmpty else {
             throw NodeError(

@@ -72,7 +72,7 @@ extension OrderHandler {
                 $0 == nil ? new : nil
             }
         }
-        return .saved(next: part.path)
+        return try await acknowledged(part.stored.row, at: part.path)
     }
 
     /// The set that a vital sign belongs to, and its other values that the caller may read.
@@ -103,6 +103,7 @@ extension OrderHandler {
         guard ResultPart.types.contains(call.argument(0)) else {
             throw NodeError(.notFound, "a result is an Observation or a DiagnosticReport")
         }
+        try await updateAccess(unlessReading: call.argument(0), id: call.argument(1))
         let stored = try await reader.read(type: call.argument(0), id: call.argument(1))
         let part = try await reader.access.part(stored)
         let order = try await reader.access.order(of: part, reader)

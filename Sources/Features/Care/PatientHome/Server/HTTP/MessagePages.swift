@@ -139,7 +139,7 @@ extension HomeHandler {
     /// GET and POST /patient-messages/{id}
     func conversationPage() async throws -> Response {
         try parameters.requireOnly(["seen"])
-        guard let entry = try await conversations.store.get(call.argument(0)),
+        guard let entry = try await conversations.get(call.argument(0), for: caller),
             try conversations.open(entry, reader),
             let patient = try records.index.current(record: entry.value.patient)
         else {
