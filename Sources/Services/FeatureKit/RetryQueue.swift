@@ -14,6 +14,8 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
     private struct State {
         var isRunning = false
         var isPerforming = false
+        /// Whether the last job was cancelled, and so may be unfinished.
+        var wasInterrupted = false
         var due: [Job: ContinuousClock.Instant] = [:]
         var failing: [Job: Failure] = [:]
         var hasNewJobs = false
@@ -77,7 +79,12 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
                     state.due[job] = nil
                     state.isPerforming = true
                 }
-                defer { state.withLock { $0.isPerforming = false } }
+                defer {
+                    state.withLock { state in
+                        state.isPerforming = false
+                        state.wasInterrupted = Task.isCancelled
+                    }
+                }
                 guard let pause = await attempt(job, { try await perform(job) }) else { continue }
                 state.withLock { $0.due[job] = .now + pause }
             }
@@ -126,6 +133,11 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
                 return pause
             }
         }
+    }
+
+    /// Whether it has run, and has finished every job that was added.
+    package var isIdle: Bool {
+        state.withLock { $0.isRunning && !$0.isPerforming && !$0.wasInterrupted && $0.due.isEmpty }
     }
 
     package var status: RetryStatus {

@@ -71,6 +71,23 @@ struct RetryQueueTests {
         }
     }
 
+    @Test func aQueueIsIdleOnlyOnceAllItsJobsHaveFinished() async {
+        let interrupted = queue()
+        #expect(!interrupted.isIdle)
+        await run(interrupted, ["a"]) { _ in true }
+        #expect(!interrupted.isIdle)
+
+        let finished = queue()
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { await finished.run(startingWith: []) { _ in } }
+            while !finished.isIdle { await Task.yield() }
+            group.cancelAll()
+        }
+        #expect(finished.isIdle)
+        finished.add("late")
+        #expect(!finished.isIdle)
+    }
+
     @Test func aJobInTheCallersTaskIsRetriedToo() async {
         let queue = queue()
         var attempts = 0

@@ -32,9 +32,11 @@ package enum PrescriptionsFeature: NodeFeature, ContractProvider {
         context.services.add(
             pharmacy.handedPacks, as: (any BackgroundWorker).self, (any HandOverSource).self)
         context.services.add(
-            PrescriptionWorker(pharmacy: pharmacy, eraser: context.services[Eraser.self]),
-            as: (any BackgroundWorker).self, (any BlockObserver).self, (any ErasureParticipant).self
-        )
+            PrescriptionWorker(
+                pharmacy: pharmacy, eraser: context.services[Eraser.self],
+                idleStop: IdleStop("prescriptions", context.records.index)),
+            as: (any BackgroundWorker).self, (any BlockObserver).self, (any ClosableService).self,
+            (any ErasureParticipant).self)
         context.services.add(
             UndoObserver(list: Worklist(FillRule(issuer), context)), as: (any BlockObserver).self)
         context.services.add(Recalls(), as: (any RecordNoticeSource).self)

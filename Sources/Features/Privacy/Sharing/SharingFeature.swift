@@ -20,7 +20,8 @@ package enum SharingFeature: NodeFeature, StoreOwner {
         context.services.add(try StolenKeys(context, exchange.sender), as: (any BlockObserver).self)
         context.services.add(
             exchange, as: (any BackgroundWorker).self, (any BlockObserver).self,
-            (any CopyLagSource).self, (any IntentValidator).self, (any RecordHolderSource).self)
+            (any ClosableService).self, (any CopyLagSource).self, (any IntentValidator).self,
+            (any RecordHolderSource).self)
         context.services.add(
             WithdrawnLabelResponder(sender: exchange.sender), as: (any MemberCallHandler).self)
         context.services.add(
@@ -45,6 +46,10 @@ extension SharingFeature: IndexContributor {
 
 extension ShareExchange: BlockObserver {
     package var stage: BlockStage { .copies }
+}
+
+extension ShareExchange: ClosableService {
+    package func close() { orders.close() }
 }
 
 /// Wakes the exchange once all features have seen a block.

@@ -39,6 +39,7 @@ final class Backlog: Sendable {
 struct PrescriptionWorker: Sendable {
     let pharmacy: Pharmacy
     let eraser: Eraser
+    let idleStop: IdleStop
 
     /// After a start, fills and changed prescriptions of so long before the last block are checked.
     private static let lookBackMs = Duration.days(30).ms
@@ -101,6 +102,7 @@ struct PrescriptionWorker: Sendable {
             if max(fill.atMs, fill.undoneMs) >= fromMs { backlog.add(.fill(id)) }
         }
         if hasFills { backlog.add(.erasures()) }
+        guard try !idleStop.isCurrent else { return }
         let index = pharmacy.records.index
         for order in try index.ask({ try OrderMark.performer.written(fromMs: Int64(fromMs), $0) })
         where try index.current(record: order.record)?.version != 1 {
@@ -120,6 +122,12 @@ extension PrescriptionWorker: PrimaryWorker {
             }
             try await perform(job, &erasures)
         }
+    }
+}
+
+extension PrescriptionWorker: ClosableService {
+    func close() {
+        if backlog.state.withLock({ $0.isOpen }), backlog.jobs.isIdle { idleStop.note() }
     }
 }
 

@@ -17,6 +17,7 @@ final class Orders: Sendable {
     private let records: Records
     private let eraser: Eraser
     private let bases: RecordBases
+    private let idleStop: IdleStop
     private let state: Mutex<State>
 
     /// How far before the last block writes are scanned after a start, and how long after their
@@ -34,18 +35,28 @@ final class Orders: Sendable {
     /// Most records attached to one order.
     private static let attachedMax = 256
 
-    init(_ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases) {
+    init(_ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases) throws {
         self.access = access
         records = access.records
         self.eraser = eraser
         self.bases = bases
         // Discard the changes from a rebuild of the index, which are not new writes.
         _ = records.committer.indexer.changes.takeOldestMs()
-        state = Mutex(State(fromMs: Orders.startMs(eraser.engine)))
+        let idleStop = IdleStop("orders", access.records.index)
+        let fromMs = try idleStop.isCurrent ? Orders.never : Orders.startMs(eraser.engine)
+        self.idleStop = idleStop
+        state = Mutex(State(fromMs: fromMs))
     }
 
-    /// The time from which writes are scanned after a start. At a node that has sent offline
-    /// writes, the last blocks may hold some that are a month old.
+    /// Spares the next start its scan if nothing is left to do. No call may follow.
+    func close() {
+        let hasNews = records.committer.indexer.changes.takeOldestMs() != .max
+        let isDone = state.withLock { $0.fromMs == Orders.never && $0.early.isEmpty }
+        if isDone, !hasNews { idleStop.note() }
+    }
+
+    /// The time from which writes are scanned after a start, if some may be left. At a node that
+    /// has sent offline writes, the last blocks may hold some that are a month old.
     static func startMs(_ engine: LedgerEngine) -> UInt64 {
         let sent = FailureLog.attempt("reading the outbox's counter") {
             try Deferrals.head(of: engine.node, engine.state.overlay).counter
@@ -95,7 +106,8 @@ final class Orders: Sendable {
                 seen.insert(row)
             } catch { problem = problem ?? error }
         }
-        if problem == nil {
+        // A cancelled read may have passed for an unreadable attachment.
+        if problem == nil, !Task.isCancelled {
             if accepted.count == found.count { fromMs = Orders.never }
             seen = Set(accepted)
         }

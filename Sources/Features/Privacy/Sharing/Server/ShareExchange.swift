@@ -17,7 +17,7 @@ package final class ShareExchange: Sendable {
     let eraser: Eraser
     let table: ShareTable
     let bases: RecordBases
-    private let orders: Orders
+    let orders: Orders
     let relationships: Relationships
     private let receipts: OthersReceipts
     private let retries: RetryQueue<String>
@@ -53,7 +53,7 @@ package final class ShareExchange: Sendable {
         table = eraser.table
         access = context.access
         bases = RecordBases(records, eraser, clock: clock)
-        orders = Orders(access, eraser, bases)
+        orders = try Orders(access, eraser, bases)
         relationships = Relationships(access, eraser, bases)
         disclosures = Disclosures(access, eraser, bases)
         receipts = try OthersReceipts(
