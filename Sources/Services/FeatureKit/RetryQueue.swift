@@ -55,10 +55,10 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
     package func add(_ job: Job, after delay: Duration = .zero) {
         let time = ContinuousClock.now + delay
         state.change { state in
-            guard state.isRunning, state.failing[job] == nil || state.due[job] == nil else {
-                return
-            }
-            state.due[job] = min(time, state.due[job] ?? time)
+            guard state.isRunning else { return }
+            // Some jobs are added with every block, which must not wake the queue each time.
+            if let due = state.due[job], due <= time || state.failing[job] != nil { return }
+            state.due[job] = time
             state.hasNewJobs = true
         }
     }

@@ -60,9 +60,10 @@ enum LabelVerdict: Hashable, Sendable {
 
     /// The cause and the remedy; `nil` for a backend that is in service.
     func problem(of backend: any StorageBackend, in directory: DataDirectory) -> String? {
-        let place = backend.place
-        let replace = Self.replaceCommand(backend.name, directory)
-        let swapBack = "put the right one back, or mount an empty one and run \(replace)"
+        // Computed on demand, because every write asks about backends that are in service.
+        var place: String { backend.place }
+        var replace: String { Self.replaceCommand(backend.name, directory) }
+        var swapBack: String { "put the right one back, or mount an empty one and run \(replace)" }
         switch self {
         case .current: return nil
         case .unlabelled:

@@ -21,8 +21,9 @@ final class BackendOwnership: Sendable {
         var successors: [String: String] = [:]
         /// Stays until the process ends, even if the successor's labels go away.
         var supersededForGood: String?
-        /// Saves decoding a label for each write.
-        fileprivate var labels: [String: (bytes: [UInt8], label: BackendLabel?)] = [:]
+        /// Saves decoding and authenticating a label for each write.
+        fileprivate var labels: [String: (bytes: [UInt8], checked: StorageState.CheckedLabel?)] =
+            [:]
         /// The latest serials that each backend has had, in ascending order.
         fileprivate var history: [String: [UInt64]] = [:]
 
@@ -46,10 +47,13 @@ final class BackendOwnership: Sendable {
             _ bytes: [UInt8]?, of name: String, floor: UInt64?
         ) -> LabelVerdict {
             guard let bytes else { return .unlabelled }
-            if labels[name]?.bytes != bytes { labels[name] = (bytes, BackendLabel.decode(bytes)) }
-            guard let label = labels[name]?.label else { return .damaged }
-            let verdict = expected.judge(label, of: name, floor: floor)
-            guard let serial = label.owner?.serial else { return verdict }
+            if labels[name]?.bytes != bytes {
+                let checked = BackendLabel.decode(bytes).map(expected.check)
+                labels[name] = (bytes, checked)
+            }
+            guard let checked = labels[name]?.checked else { return .damaged }
+            let verdict = expected.judge(checked, of: name, floor: floor)
+            guard let serial = checked.label.owner?.serial else { return verdict }
             if verdict == .outdated, isLate(serial, at: name) { return .formerOwner }
             guard verdict == .current else { return verdict }
             if serial > history[name]?.last ?? 0 {

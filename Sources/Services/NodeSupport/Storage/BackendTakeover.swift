@@ -48,7 +48,7 @@ package struct BackendTakeover: Sendable {
                 }
             } catch VaultError.away { continue }
             if let label = bytes.flatMap(BackendLabel.decode),
-                case let verdict = state.judge(label, of: backend.name, floor: nil),
+                case let verdict = state.judge(state.check(label), of: backend.name, floor: nil),
                 verdict != .damaged
             {
                 if verdict == .foreign || label.backend != backend.name {

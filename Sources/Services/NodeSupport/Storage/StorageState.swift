@@ -55,16 +55,25 @@ struct StorageState: Codable, Hashable, Sendable {
         return label
     }
 
-    private func isAuthentic(_ label: BackendLabel) -> Bool {
-        guard let mac = label.mac else { return false }
-        return HMAC<SHA256>.isValidAuthenticationCode(
+    /// A decoded label whose HMAC has been checked.
+    struct CheckedLabel: Sendable {
+        let label: BackendLabel
+        fileprivate let isAuthentic: Bool
+    }
+
+    /// The result depends only on `key`, so it holds for as long as the label stays the same.
+    func check(_ label: BackendLabel) -> CheckedLabel {
+        guard let mac = label.mac else { return CheckedLabel(label: label, isAuthentic: false) }
+        let isAuthentic = HMAC<SHA256>.isValidAuthenticationCode(
             mac, authenticating: label.message, using: SymmetricKey(data: key))
+        return CheckedLabel(label: label, isAuthentic: isAuthentic)
     }
 
     /// - Parameter floor: the backend's entry in `serials` from before the label was read.
-    func judge(_ label: BackendLabel, of name: String, floor: UInt64?) -> LabelVerdict {
+    func judge(_ checked: CheckedLabel, of name: String, floor: UInt64?) -> LabelVerdict {
+        let label = checked.label
         if let owner = label.owner, owner.member != member { return .foreign }
-        guard label.owner == nil || isAuthentic(label) else { return .damaged }
+        guard label.owner == nil || checked.isAuthentic else { return .damaged }
         guard label.backend == name else { return .misplaced(label.backend) }
         guard let owner = label.owner else { return .blank }
         if owner.epoch > epoch { return .superseded }

@@ -210,7 +210,7 @@ package final class Eraser: Sendable {
                     pauseMs = Eraser.retryMs
                 }
             }
-            await state.wait { $0.waiting.isEmpty && $0.elsewhere.isEmpty }
+            try? await state.until { !$0.waiting.isEmpty || !$0.elsewhere.isEmpty }
             try? await Task.sleep(for: .milliseconds(pauseMs))
         }
     }
