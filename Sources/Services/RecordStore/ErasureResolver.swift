@@ -168,8 +168,10 @@ package struct ErasureResolver: Sendable {
     /// The files of this node that any version of a record names.
     private func files(of row: VersionRow) async throws -> [VersionRow] {
         guard row.type != "Binary" else { return [] }
-        var names = Set<String>()
-        for version in try index.history(record: row.record) where !version.deleted {
+        // The index knows those of the newest version, which for most records is the only one.
+        var names = Set(try index.files(namedBy: row.record))
+        let versions = try index.history(record: row.record)
+        for version in versions where versions.count > 1 && !version.deleted {
             let stored = try await records.open(version, for: .rewrite)
             guard stored.sidecar.form == .fhirJSON else { continue }
             names.formUnion(Attachments.ids(in: try stored.parsed()))

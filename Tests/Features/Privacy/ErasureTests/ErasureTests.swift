@@ -143,6 +143,21 @@ struct ErasureTests {
         }
     }
 
+    @Test func aScopeOpensOnlyRecordsWithEarlierVersions() async throws {
+        try await ErasureStage.with { stage in
+            let patient = try await stage.create("Patient")
+            let about = #","subject":{"reference":"Patient/\#(patient)"}"#
+            for _ in 0..<10 { _ = try await stage.create("Condition", about) }
+            // Background work may open some meanwhile.
+            try await TwoNodes.eventually("the scope opens nothing") {
+                let before = try stage.node.node.workCounts()
+                let scope = try await stage.records.erasure.scope(.subject(patient))
+                let work = try stage.node.node.workCounts() - before
+                return scope.count == 11 && work.openedVersions == 0
+            }
+        }
+    }
+
     /// Whoever sends a file is told its address with its version, and many name it by that. Other
     /// servers have files under the same ids, but for random ones.
     @Test func aFileMayBeNamedWithItsVersion() async throws {
