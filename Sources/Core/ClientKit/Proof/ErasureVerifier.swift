@@ -37,7 +37,7 @@ package struct ErasureVerifier: Sendable {
         guard state.standing == .done else {
             throw ErasureRefusal(.notDone, "the ledger does not record the erasure as completed")
         }
-        guard certificate.receipts.count == state.holders.count else {
+        guard certificate.receipts.count >= state.holders.count else {
             throw ErasureRefusal(
                 .receiptMissing,
                 "\(state.holders.count) members stored the records, but the certificate has "
@@ -47,6 +47,9 @@ package struct ErasureVerifier: Sendable {
             try holder($0, $1, report)
         }
         try requireAll(state, holders)
+        for list in certificate.receipts.dropFirst(holders.count) {
+            try requireMovedList(list, state, report)
+        }
         return ProvenErasure(
             id: id, state: state, holders: holders, proof: report,
             stampedMs: try await stamped(certificate, proof))
@@ -66,6 +69,21 @@ package struct ErasureVerifier: Sendable {
             let receipt = try? signed.read(key: key), Identifier(receipt.node) == node
         else { throw ErasureRefusal(.receiptInvalid, "a receipt is not signed by its node") }
         return ProvenErasure.Holder(member: member, node: node, key: key, receipt: receipt)
+    }
+
+    /// Checks the custodian's list of the versions that moved records left with an erased patient.
+    /// It is a receipt without an erasure, which only a restore needs.
+    private func requireMovedList(
+        _ signed: WireSignedReceipt, _ state: WireErasureState, _ report: ProofReport
+    ) throws {
+        guard let list = signed.unchecked, Digest(list.erasure) == nil,
+            let node = Identifier(list.node), let member = report.nodeMembers[node],
+            member.id == Identifier(state.member), let keys = report.stampKeys[node],
+            keys.contains(where: { (try? signed.read(key: ParsedKey($0))) != nil })
+        else {
+            throw ErasureRefusal(
+                .receiptInvalid, "the list of moved records is not signed by the custodian")
+        }
     }
 
     /// Throws unless the custodian's receipt covers every record.

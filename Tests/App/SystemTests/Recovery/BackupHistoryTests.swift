@@ -74,6 +74,52 @@ import Testing
         #expect(early.exit != 0 && early.stderr.contains("history begins at"), "\(early)")
     }
 
+    @Test(.enabled(if: EtcdNetwork.isPossible, "etcd is not installed"))
+    func anEarlierPointLacksWhatAnotherPrimaryErased() async throws {
+        let member = try await ReplicatedMember.start { first in
+            try await first.stop()
+            try await first.start(["--backup-to", site.target, "--backup-wait"])
+            try await first.client().waitUntilItWrites()
+        }
+        let one = try await member.first.client()
+        func file(under patient: String) async throws {
+            try await one.put(resource: "Patient/\(patient)")
+            let answer = try await one.put(
+                resource: "Condition/moved", #""subject":{"reference":"Patient/\#(patient)"}"#)
+            try #require(answer.status < 300, "\(answer)")
+        }
+        try await one.waitUntilItWrites()
+        try await one.put(resource: "Patient/kept")
+        try await file(under: "erased")
+        let before = Date().formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true))
+        try await file(under: "other")
+
+        let second = member.second
+        let switched = try await CairnBinary.run([
+            "network", "switchover", "--data", second.settings.data,
+        ])
+        try #require(switched.exit == 0, "\(switched)")
+        try await member.expect(second, "role: primary; 1 of 1")
+        let two = HTTPClient(url: second.url, token: one.token)
+        try await two.waitUntilItWrites()
+        try await BackedUpNode(node: second).erase("Patient/erased")
+        #expect(try await two.put(resource: "Patient/later").status == 201)
+        for node in [member.first, second] { try await node.kill() }
+
+        try FileManager.default.copyItem(
+            atPath: second.settings.data + "/recovery.key", toPath: site.key)
+        let data = folder.path + "/drill"
+        let restored = try await site.restore(into: data, ["--drill", "--until", before])
+        try #require(restored.exit == 0, "\(restored)")
+        let server = try await RunningServer.start(data, arguments: member.first.settings.arguments)
+        let client = try await server.client()
+        #expect(try await client.get("/fhir/Patient/kept").status == 200)
+        for reference in ["Patient/erased", "Condition/moved"] {
+            #expect(try await client.get("/fhir/\(reference)").status == 404, "\(reference)")
+        }
+        #expect(try await server.stop().exit == 0)
+    }
+
     @Test(.soak) func allBeforeADamagedObjectIsRestoredAndTheNodeRepairsIt() async throws {
         try await site.node.start()
         try await site.setUp()

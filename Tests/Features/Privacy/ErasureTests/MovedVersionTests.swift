@@ -1,5 +1,6 @@
 import Backup
 import CairnKit
+import Erasure
 @testable import NodeTestSupport
 import TestSupport
 import Testing
@@ -27,12 +28,14 @@ import Testing
                     + #"{"actor":{"reference":"Patient/ben"},"status":"accepted"},"#
                     + #"{"actor":{"reference":"Patient/cy"},"status":"accepted"}]"#)
             let joint = try hospital.node.records.row(named: "Appointment/joint", type: nil)
+            var certificates: [[UInt8]] = []
             func outcome(ofErasing patient: String) async throws -> String {
                 let rows = try await hospital.node.records.erasure.scope(.subject(patient))
                 let act = ErasureContractCommand.request(
                     records: rows.map(\.record), ground: "unlawful", reason: "checked")
                 let id = try await officer.stamp("erasure", act.bytes)
                 try await officer.wait("/erasures/\(id)", for: "Download the certificate")
+                certificates.append(try await hospital.node.certificates.certificate(id))
                 return try await officer.page("/api/v1/erasures/\(id)/outcome")
             }
             try await hospital.put("Condition", "late", #","subject":{"reference":"Patient/ada"}"#)
@@ -46,18 +49,69 @@ import Testing
             let second = try await outcome(ofErasing: "cy")
             #expect(!second.contains("earlier versions"))
             #expect(second.contains("cairn erase \(joint.record)"))
-            try await expectAdaStaysErased(restoring: folder)
+            try await expectListIsVerified(in: certificates[0], hospital.node.identity.genesis)
+            try await expectAdaStaysErased(in: restore(folder))
+            try await expectAdaStaysErased(in: restore(folder, toldOnly: [certificates[0]]))
+            try await expectAdaStaysErased(in: restore(folder, signedElsewhere: certificates[0]))
+            withExtendedLifetime(folder) {}
         }
     }
 
+    private func expectListIsVerified(in bytes: [UInt8], _ genesis: Genesis) async throws {
+        let verifier = ErasureVerifier(
+            trust: .genesis(genesis.bytes), contracts: Installation.contracts)
+        #expect(try await verifier.verify(bytes).holders.count == 1)
+        var certificate = try CertificateFile.read(bytes)
+        try #require(certificate.receipts.count == 2)
+        certificate.receipts[1].signature = certificate.receipts[0].signature
+        let altered = CertificateFile.bytes(certificate)
+        await #expect(throws: ErasureRefusal.self) { try await verifier.verify(altered) }
+    }
+
     /// Both the data and the keys are older than her erasure.
-    private func expectAdaStaysErased(restoring folder: TestFolder) async throws {
-        defer { withExtendedLifetime(folder) {} }
-        let directory = DataDirectory(folder.path + "/restored")
+    ///
+    /// - Parameter files: replace the receipts that the node has written to the backup.
+    private func restore(_ folder: TestFolder, toldOnly files: [[UInt8]]? = nil) async throws
+        -> DataDirectory
+    {
+        let backup = folder.path + "/backup"
+        if let files { try tell(ErasedSince(backup), only: files) }
+        let directory = DataDirectory("\(folder.path)/restored-\(Identifier.random())")
         _ = try await Restore(
-            from: folder.path + "/backup", keys: folder.path + "/keys", to: directory,
-            features: Installation.current
+            from: backup, keys: folder.path + "/keys", to: directory, features: Installation.current
         ).run(passphrase: "long")
+        return directory
+    }
+
+    private func tell(_ erased: ErasedSince, only files: [[UInt8]]) throws {
+        FileSystem.removeTree(erased.folder)
+        for (number, bytes) in files.enumerated() {
+            try FileSystem.writePrivate(bytes, to: "\(erased.folder)/\(number)")
+        }
+    }
+
+    /// Another node's receipts are never skipped: they count, or the restore is refused.
+    private func restore(_ folder: TestFolder, signedElsewhere certificate: [UInt8]) async throws
+        -> DataDirectory
+    {
+        let key = SigningKey.ed25519(try NodeKeys.generate().firstStamp)
+        var files: [[UInt8]] = []
+        for signed in try CertificateFile.read(certificate).receipts {
+            var receipt = try #require(signed.unchecked)
+            receipt.node = Identifier.random().bytes.field
+            files.append(Wire.encode(try WireSignedReceipt(receipt, signingWith: key)))
+        }
+        await #expect(throws: NodeError.self) { [files] in
+            try await restore(folder, toldOnly: files)
+        }
+        let directory = try await restore(folder, toldOnly: [])
+        let later = ErasedSince(folder.path + "/later")
+        try tell(later, only: files)
+        try await later.replay(in: directory, trustsOtherNodes: true)
+        return directory
+    }
+
+    private func expectAdaStaysErased(in directory: DataDirectory) async throws {
         let restored = try await TestNode(directory.path)
         let records = restored.node.records
         func withheldVersions() async throws -> [UInt32] {

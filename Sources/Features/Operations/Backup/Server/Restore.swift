@@ -71,7 +71,7 @@ package struct Restore: Sendable {
                 ).run(manifest, mode)
             }
         } catch let damage as BackupDamage { throw source.damaged(damage.description) }
-        try await ErasedSince(source.path).replay(in: draft.directory)
+        try await ErasedSince(source.path).replay(in: draft.directory, trustsOtherNodes: false)
         try draft.finish(
             RestorePoint(timeMs: manifest.createdMs), from: source.path,
             features.all((any BackupParticipant.Type).self), mode)

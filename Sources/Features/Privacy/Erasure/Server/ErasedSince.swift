@@ -1,8 +1,8 @@
 package import CairnKit
 import FoundationEssentials
 
-/// `TARGET/erased`: the erasures since a backup was made, as receipts or certificates of the
-/// backed-up node.
+/// `TARGET/erased`: the erasures since a backup was made, as receipts or certificates of any
+/// node of the backed-up member.
 package struct ErasedSince {
     /// Where the receipts are.
     package let folder: String
@@ -11,23 +11,27 @@ package struct ErasedSince {
 
     /// Destroys the keys of erased records in a data directory that is being restored, and records
     /// for its node that those versions are gone.
-    package func replay(in draft: DataDirectory) async throws {
+    ///
+    /// - Parameter trustsOtherNodes: whether a receipt of the member's other nodes counts without a
+    ///   certificate. Their keys are on the ledger, which a restore does not read.
+    package func replay(in draft: DataDirectory, trustsOtherNodes: Bool) async throws {
         if FileSystem.isAbsent(folder) { return }
-        let node = try NodeIdentity.open(draft).node.bytes.field
+        let identity = try NodeIdentity.open(draft)
         let keys = try NodeKeys.read(draft.nodeKeys)
-        let own = try keys.signingKeys(.stamp).map { try ParsedKey($0.publicKey()) }
         let receipts = ReceiptFolder(path: draft.erasures)
         var versions = [WireErasedVersion]()
         for name in try FileSystem.names(in: folder) {
-            for receipt in try self.receipts("\(folder)/\(name)") {
-                // Another member's receipt lists none of this node's versions.
-                guard let read = receipt.unchecked, read.node == node else { continue }
-                guard own.contains(where: { (try? receipt.read(key: $0)) != nil }) else {
-                    throw NodeError(
-                        .conflict,
-                        "the erasure receipt \(folder)/\(name) is signed with a newer node key "
-                            + "than this key backup contains",
-                        hint: "use a newer key backup; otherwise erased records would be restored")
+            let path = "\(folder)/\(name)"
+            let bytes = try FileSystem.read(path, limitBytes: CertificateFile.bytesMax)
+            for receipt in try self.receipts(in: bytes, path) {
+                guard let read = receipt.unchecked else { continue }
+                if Identifier(read.node) == identity.node {
+                    try requireOwn(receipt, path, keys)
+                } else if Identifier(read.member) != identity.member {
+                    // Another member's receipt lists none of this node's versions.
+                    continue
+                } else if !trustsOtherNodes {
+                    try await requireCertificate(bytes, path, identity.genesis)
                 }
                 guard let id = Digest(read.erasure) else {
                     try ReceiptFolder(movedIn: draft).keep(receipt, receipt.digest)
@@ -87,8 +91,33 @@ package struct ErasedSince {
         for name in names { try keystore.erasePatient(named: name) }
     }
 
-    private func receipts(_ path: String) throws -> [WireSignedReceipt] {
-        let bytes = try FileSystem.read(path, limitBytes: CertificateFile.bytesMax)
+    private func requireOwn(_ receipt: WireSignedReceipt, _ path: String, _ keys: NodeKeys) throws {
+        let own = try keys.signingKeys(.stamp).map { try ParsedKey($0.publicKey()) }
+        guard own.contains(where: { (try? receipt.read(key: $0)) != nil }) else {
+            throw NodeError(
+                .conflict,
+                "the erasure receipt \(path) is signed with a newer node key than this key backup "
+                    + "contains",
+                hint: "use a newer key backup; otherwise erased records would be restored")
+        }
+    }
+
+    /// A certificate proves the keys of the nodes that signed its receipts.
+    private func requireCertificate(_ bytes: [UInt8], _ path: String, _ genesis: Genesis)
+        async throws
+    {
+        let verifier = ErasureVerifier(
+            trust: .genesis(genesis.bytes), contracts: Installation.contracts)
+        do {
+            _ = try await verifier.verify(bytes)
+        } catch {
+            throw NodeError(
+                .conflict, "\(path) is from another node, and is not a valid erasure certificate",
+                hint: "replace it with the certificate; otherwise erased records would be restored")
+        }
+    }
+
+    private func receipts(in bytes: [UInt8], _ path: String) throws -> [WireSignedReceipt] {
         if let certificate = try? CertificateFile.read(bytes) { return certificate.receipts }
         let receipt = try? Wire.decode(
             WireSignedReceipt.self, from: bytes, what: "receipt",

@@ -5,14 +5,25 @@ import FoundationEssentials
 /// backup from before the move would file them under her again.
 ///
 /// The versions that they left with her are listed in a receipt without an erasure, which reaches
-/// backups and replicas like any other. Records that stay with her, as under a hold, are not in it.
+/// backups and replicas like any other, and is part of the certificate. Records that stay with her,
+/// as under a hold, are not in it.
 extension Eraser {
+    private static func movedListID(of erasure: Digest) -> Digest {
+        Digest.sha256(erasure.bytes + Array(ReceiptFolder.movedName.utf8))
+    }
+
+    /// The list of an erasure; `nil` if it has none.
+    func movedVersions(of id: Digest) throws -> WireSignedReceipt? {
+        try receipts.read(Self.movedListID(of: id))
+    }
+
     /// Saves the list for an erasure, if its patients have such versions.
     func noteMovedVersions(of erasure: WireErasureState, _ id: Digest) async throws {
-        let name = Digest.sha256(id.bytes + Array(ReceiptFolder.movedName.utf8))
+        let name = Self.movedListID(of: id)
         guard let subjects = try patients(of: erasure, id)?.subjects, try receipts.read(name) == nil
         else { return }
         var list = WireErasureReceipt()
+        list.member = identity.member.bytes.field
         list.node = identity.node.bytes.field
         for locator in try subjects.flatMap(vault.keystore.locators(ofPatient:)) {
             // A damaged version, or that of a failed write, must not hold up the certificate.

@@ -29,6 +29,7 @@ package struct ErasureCertificates: Sendable {
         certificate.version = CertificateFile.version
         certificate.erasure = id.bytes.field
         certificate.receipts = receipts
+        if let moved = try eraser.movedVersions(of: id) { certificate.receipts.append(moved) }
         if let (proof, stamped) = try await stamped(id) {
             certificate.proof = proof.field
             certificate.stamped = stamped

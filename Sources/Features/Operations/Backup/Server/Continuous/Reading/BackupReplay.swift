@@ -119,7 +119,7 @@ struct BackupReplay {
         }
     }
 
-    /// `nil` unless the file is one of the node's own erasure receipts.
+    /// `nil` unless the file is one of the member's own erasure receipts.
     private static func receiptID(_ name: String) -> Digest? {
         guard name.hasPrefix(receiptPrefix), name.hasSuffix(receiptSuffix) else { return nil }
         let hex = name.dropFirst(receiptPrefix.count).dropLast(receiptSuffix.count)
@@ -191,7 +191,8 @@ struct BackupReplay {
             try FileSystem.remove(laterReceiptPath(id))
             damaged.append("the erasure receipt \(id) was altered")
         }
-        try await laterErasures.replay(in: directory)
+        // Only the member's nodes can write objects that decrypt.
+        try await laterErasures.replay(in: directory, trustsOtherNodes: true)
         FileSystem.removeTree(laterErasures.folder)
         return damaged
     }
