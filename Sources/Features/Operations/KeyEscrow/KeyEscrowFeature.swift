@@ -13,7 +13,7 @@ package enum KeyEscrowFeature: NodeFeature {
         context.services.add(
             EscrowObligations(
                 files: EscrowFiles(context.configuration.directory), index: context.records.index,
-                peers: PeerDirectory(state: context.records.state)),
+                state: context.records.state),
             as: (any DepartureSource).self, (any ErasureParticipant).self,
             (any RecordHolderSource).self)
     }
@@ -29,7 +29,7 @@ extension KeyEscrowFeature: SealingKeyUser {
 private struct EscrowObligations: DepartureSource, ErasureParticipant, RecordHolderSource {
     let files: EscrowFiles
     let index: RecordIndex
-    let peers: PeerDirectory
+    let state: LedgerState
 
     /// Holders answer within seconds, unless they are offline.
     private static let attempts = 150
@@ -37,11 +37,22 @@ private struct EscrowObligations: DepartureSource, ErasureParticipant, RecordHol
 
     /// Has the patients' emergency sets rebuilt at every holder that has any.
     func erase(_ records: [Identifier], for erasure: Digest) throws {
+        if files.directory.isReplica { try forgetFinished() }
         try files.owe(Set(try records.compactMap { try index.subject(of: $0) }), for: erasure)
+    }
+
+    /// A replica notes what is owed only in case it takes over before an erasure is finished.
+    private func forgetFinished() throws {
+        for var owed in try files.owed() {
+            if let id = owed.erasure, try state.erasure(id)?.standing == .approved { continue }
+            owed.holders = []
+            try files.keep(owed)
+        }
     }
 
     /// Waits briefly until no escrowed copy of this member's keys can decrypt the erased records.
     func confirmErased() async throws {
+        if files.directory.isReplica { return }
         for _ in 0..<EscrowObligations.attempts {
             if try files.hasEndedOlder() { return }
             try await Task.sleep(for: EscrowObligations.pause)
@@ -57,6 +68,7 @@ private struct EscrowObligations: DepartureSource, ErasureParticipant, RecordHol
 
     func holders(of rows: [VersionRow]) throws -> [(has: String, member: Identifier)] {
         let nodes = Set((try files.state()?.holders ?? []).compactMap { Identifier($0.node) })
+        let peers = PeerDirectory(state: state)
         return try peers.nodes().filter { nodes.contains($0.id) }.map { ("keys", $0.member) }
     }
 }
@@ -66,9 +78,18 @@ extension KeyEscrowFeature: ServingFeature {
         node.openEmergencySets(EscrowWiring.connect(node))
     }
 
+    /// A holder keeps one deposit for each member, so only the primary hands anything out.
     package static func serve(_ node: CairnNode, _ logger: Logger) async {
-        async let sets: Void = node.emergencySets.run(EscrowWiring.connect(node))
-        await node.escrowKeeper.run(EscrowWiring.connect(node)) { problem in
+        guard await node.role?.waitUntilPrimary() ?? true else { return }
+        let connect: HolderConnection.Connect = { url in
+            // One that was replaced without noticing would bring older keys back.
+            guard await node.role?.confirmPrimary() ?? true else {
+                throw NodeError(.unavailable, "etcd does not confirm that this node is the primary")
+            }
+            return try await EscrowWiring.connect(node)(url)
+        }
+        async let sets: Void = node.emergencySets.run(connect)
+        await node.escrowKeeper.run(connect) { problem in
             guard let problem else { return logger.notice("key escrow is up to date") }
             logger.warning(
                 "key escrow has not reached all holders", metadata: ["why": "\(problem)"])

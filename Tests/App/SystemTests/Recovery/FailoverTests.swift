@@ -1,4 +1,6 @@
+import Backup
 import Foundation
+import NodeSupport
 import TestSupport
 import Testing
 
@@ -189,6 +191,27 @@ struct FailoverTests {
         let file = try #require(FileHandle(forReadingAtPath: "/proc/\(process)/status"))
         let status = String(decoding: try file.readToEnd() ?? Data(), as: UTF8.self)
         return try #require(status.firstMatch(of: /Seccomp_filters:\s*(\d+)/).flatMap { Int($0.1) })
+    }
+
+    /// The holders are too few, so each node that tries to hand out its keys says so.
+    @Test func onlyThePrimaryKeepsTheEscrowAndItsSuccessorGoesOn() async throws {
+        let member = try await ReplicatedMember.start { _ in }
+        let first = member.first
+        let second = member.second
+        let refused = try await CairnBinary.run(["escrow", "end", "--data", second.settings.data])
+        #expect(refused.exit == 2 && refused.stderr.contains("is a replica"), "\(refused)")
+        let files = [first, second].map { EscrowFiles(DataDirectory($0.settings.data)) }
+        let holders = [member.clinic, first, second].map(\.peerURL)
+        _ = try files[0].plan(holders, threshold: 2, nowMs: 1)
+        try await Network.eventually("the replica has the plan and its state") {
+            (try files[1].plan()?.holders == holders && files[1].state() != nil, second.log)
+        }
+        let attempt = "key escrow has not reached all holders"
+        #expect(!second.log.contains(attempt))
+        try await first.kill()
+        try await Network.eventually("the new primary turns to the holders") {
+            (second.log.contains(attempt), second.log)
+        }
     }
 
     @Test(.soak) func aFullPrimaryHandsOverAndSettingsOutlastAForcedFailover() async throws {

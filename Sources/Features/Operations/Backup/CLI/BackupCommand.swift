@@ -103,7 +103,10 @@ struct BackupCommand: AsyncParsableCommand {
             of: node.directory(source.data), to: to, keys: keys ?? "",
             features: Installation.current,
             clock: WallClock.nowMs)
-        if escrow { return try await backup.runEscrowed() }
+        if escrow {
+            try DataDirectory(source.data).requirePrimary()
+            return try await backup.runEscrowed()
+        }
         if let offlineKey {
             let key = try OfflinePublicKey(
                 bytes: try FileWriting.read(offlineKey, bytesMax: OfflinePublicKey.fileBytesMax),

@@ -9,6 +9,9 @@ package struct OwedSet: Sendable {
     package let subject: Identifier
     /// Holders that may have an older one; `nil` where nobody was asked yet.
     package var holders: [String]?
+
+    /// The erasure that made it necessary.
+    package var erasure: Digest? { Digest(hex: String(name.prefix(2 * Digest.size))) }
 }
 
 extension EscrowFiles {

@@ -71,7 +71,9 @@ package struct Restore: Sendable {
                 ).run(manifest, mode)
             }
         } catch let damage as BackupDamage { throw source.damaged(damage.description) }
-        try await ErasedSince(source.path).replay(in: draft.directory, trustsOtherNodes: false)
+        // A later primary's keys cannot check the receipts of the node that made the backup.
+        try await ErasedSince(source.path)
+            .replay(in: draft.directory, trustsOtherNodes: manifest.node != sealed.head.node)
         try draft.finish(
             RestorePoint(timeMs: manifest.createdMs), from: source.path,
             features.all((any BackupParticipant.Type).self), mode)
@@ -113,7 +115,9 @@ package struct Restore: Sendable {
     }
 
     private func requirePair(_ manifest: WireBackupManifest, _ head: WireKeysBackupHead) throws {
-        guard manifest.network == head.network, manifest.node == head.node else {
+        // Escrow holders have the keys of the member's newest primary, which this then restores.
+        guard manifest.network == head.network, manifest.node == head.node || manifest.hasEscrow
+        else {
             throw NodeError(
                 .conflict, "the data and the keys belong to different nodes",
                 hint: "specify the key file written by the same cairn backup")

@@ -58,6 +58,7 @@ struct EscrowSetCommand: AsyncParsableCommand {
 
     func run() async throws {
         let files = EscrowFiles(.ofNode(data))
+        try files.directory.requirePrimary()
         let holders = holder.compactMap { HTTPURL(base: $0)?.description }
         let state = try CommandFailure.telling {
             try files.wait(
@@ -94,6 +95,7 @@ struct EscrowEndCommand: AsyncParsableCommand {
 
     func run() async throws {
         let files = EscrowFiles(.ofNode(data))
+        try files.directory.requirePrimary()
         let state = try CommandFailure.telling {
             try files.wait(for: try files.plan([], threshold: 0, nowMs: WallClock.nowMs()))
         }

@@ -3,7 +3,7 @@ import CoreFoundation
 import FoundationEssentials
 import Glibc
 
-/// Keeps a replica's site files like the primary's.
+/// Keeps a replica's site files and escrow files like the primary's.
 ///
 /// The replica sends a digest of each file, and the primary answers with those that differ. A file
 /// with which the replica could not start is refused, so that a typing error stops only one node.
@@ -28,6 +28,12 @@ final class SiteFileMirror: Sendable {
     private let seal: AccessSeal
     private let state = Mutex(State())
 
+    /// With these a new primary replaces what escrow holders have from the former one. Backups must
+    /// not have the states, which would be outdated after a restore.
+    private static let escrowFiles = [
+        SiteFile("keys/escrow.plan"), SiteFile("keys/escrow.state", use: .state),
+        SiteFile("keys/sets.state", use: .state),
+    ]
     /// The limit of the largest files, such as the formulary.
     private static let bytesMax = 4 << 20
     /// A refused file may only lack another one that it names, so it is fetched again.
@@ -38,7 +44,7 @@ final class SiteFileMirror: Sendable {
     private static let sealNumber = VaultFollower.keysNumber - 2
 
     init(_ files: [SiteFile], _ directory: DataDirectory, _ identity: NodeIdentity) {
-        self.files = files
+        self.files = files + Self.escrowFiles
         self.directory = directory
         seal = AccessSeal(identity)
     }
@@ -141,7 +147,7 @@ final class SiteFileMirror: Sendable {
         guard file.use != .state else { return }
         let draft = DataDirectory(directory.cache + "/site-files")
         FileSystem.removeTree(draft.path)
-        try FileSystem.makeDirectory(draft.path, mode: 0o700)
+        try FileSystem.makeDirectory(draft.keys, mode: 0o700)
         defer { FileSystem.removeTree(draft.path) }
         for other in files {
             let update = updates.first { $0.name == other.name }
