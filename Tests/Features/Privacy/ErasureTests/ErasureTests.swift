@@ -149,11 +149,11 @@ struct ErasureTests {
             let about = #","subject":{"reference":"Patient/\#(patient)"}"#
             for _ in 0..<10 { _ = try await stage.create("Condition", about) }
             // Background work may open some meanwhile.
-            try await TwoNodes.eventually("the scope opens nothing") {
+            _ = try await TestNetwork.value("the scope opens nothing") { () -> Bool? in
                 let before = try stage.node.node.workCounts()
                 let scope = try await stage.records.erasure.scope(.subject(patient))
                 let work = try stage.node.node.workCounts() - before
-                return scope.count == 11 && work.openedVersions == 0
+                return scope.count == 11 && work.openedVersions == 0 ? true : nil
             }
         }
     }
