@@ -134,6 +134,12 @@ struct EmergencySetTests {
         let made = try await hospital.node.sharing.sender.emergencySet(of: name)
         let records = try required(made).set.batch.versions.compactMap { Identifier($0.record) }
         #expect(records == wanted)
+
+        // The diagnoses of many visits do not displace an old one.
+        let problem = #","subject":\#(named),"code":{"text":"Diabetes"}"#
+        for _ in 0..<66 { _ = try await hospital.create("Condition", problem) }
+        let longer = try await hospital.node.sharing.sender.emergencySet(of: name)
+        #expect(try required(longer).set.batch.versions.count == wanted.count + 66)
         try await test.stop()
     }
 

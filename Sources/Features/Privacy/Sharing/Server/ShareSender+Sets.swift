@@ -16,8 +16,9 @@ extension ShareSender {
     /// Current medicines that are not active.
     private static let possiblyTaken = IndexClause.token(
         parameter: "status", anyOf: ["intended", "on-hold", "unknown"].map(TokenMatch.anySystem))
-    /// Of each type.
-    private static let essentialsMax = 64
+    /// The newest of each kind that go first, so that a long list of one kind leaves room for the
+    /// others. The older ones follow them all.
+    private static let leadingMax = 64
     /// Of contents, and of the intents that wrote them: a holder's answer has 1 MiB at most, and
     /// one intent may have half of that.
     private static let essentialBytesMax = 384 * 1024
@@ -31,23 +32,23 @@ extension ShareSender {
         // are better than none.
         let isKnown = try records.index.hasAllMarks
         let wanted = Self.essentials.filter { isKnown || $0.clauses != [Self.possiblyTaken] }
-        let rows = try wanted.flatMap { essential in
+        let kinds = try wanted.map { essential -> [VersionRow] in
             let isMarked = isKnown || !essential.type.hasPrefix("Medication")
             let marks = isMarked ? essential.clauses : []
             let query = IndexQuery(
                 type: essential.type,
                 clauses: [.subject(anyOf: [subject]), CopyMark.absent] + marks,
-                sort: .lastUpdatedDescending, limit: ShareSender.essentialsMax)
+                sort: .lastUpdatedDescending, limit: .max)
             return try records.index.rows(query, in: .whole).map(\.row)
         }
-        guard let patient = rows.first, patient.type == "Patient" else { return nil }
+        guard let patient = kinds.first?.first, patient.type == "Patient" else { return nil }
         var set = WireEmergencySet()
         let handle = Identifier.random()
         let key = Identifier.random().bytes + Identifier.random().bytes
         set.handle = handle.bytes.field
         set.key = key.field
         set.note.asOfMs = clock()
-        set.batch = try await essentials(rows, of: subject, under: Ring(handle: handle, key: key))
+        set.batch = try await essentials(kinds, of: subject, under: Ring(handle: handle, key: key))
         guard set.batch.versions.first?.record == patient.record.bytes.field else { return nil }
         set.note.manifest = try manifest(of: subject)
         let entries = try records.index.ask { try $0.entries(patient.record) }
@@ -69,12 +70,14 @@ extension ShareSender {
     }
 
     private func essentials(
-        _ rows: [VersionRow], of subject: Identifier, under ring: Ring
+        _ kinds: [[VersionRow]], of subject: Identifier, under ring: Ring
     ) async throws -> WireShareBatch {
+        let leading: [VersionRow] = kinds.flatMap { $0.prefix(Self.leadingMax) }
+        let older: [VersionRow] = kinds.flatMap { $0.dropFirst(Self.leadingMax) }
         var batch = WireShareBatch()
         var sent: [Found] = []
         var sizeBytes = 0
-        for row in rows {
+        for row in leading + older {
             guard let (place, sealed) = try await essential(row, of: subject, under: ring) else {
                 continue
             }
@@ -87,7 +90,8 @@ extension ShareSender {
         while sent.count > 1,
             batch.intents.reduce(0, { $0 + $1.count }) > ShareSender.essentialBytesMax
         {
-            sent.removeLast(sent.count / 2)
+            let olderCount = sent.count - leading.count
+            sent.removeLast(olderCount > 0 ? (olderCount + 1) / 2 : sent.count / 2)
             batch.versions.removeLast(batch.versions.count - sent.count)
             batch.intents = try intents(of: sent)
         }
