@@ -122,7 +122,7 @@ extension CareDirectory {
 
     /// The people and active care teams that a user can choose: this member's first, sorted by
     /// name.
-    package func choices(atMost limit: Int) async throws -> [Grantee] {
+    package func choices(atMost limit: Int = .max) async throws -> [Grantee] {
         let places = try memberNames()
         func choice(
             _ kind: String, _ id: Identifier, _ name: String?, at member: Identifier

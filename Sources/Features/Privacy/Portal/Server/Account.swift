@@ -133,16 +133,13 @@ package struct Accounts {
         return similar.first { $0.ward == wanted }?.account
     }
 
-    /// People and care teams that rules are chosen from and named by.
-    static let choicesMax = 500
-
     /// The consents and objections that are in force for a local patient, as sentences.
     func rules(of account: Account, _ reader: RecordReader) async throws -> [PortalCall.Rule] {
         let known = try await node.access.consents.all(
             of: account.row.fhirID, for: account.person, as: reader)
         guard !known.isEmpty else { return [] }
         let members = try node.peers.members()
-        let choices = try await node.access.careDirectory.choices(atMost: Self.choicesMax)
+        let choices = try await node.access.careDirectory.choices()
         return known.map { rule in
             func sentence(in language: Language) -> String {
                 Language.$current.withValue(language) {

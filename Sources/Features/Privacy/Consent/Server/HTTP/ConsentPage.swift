@@ -3,9 +3,6 @@ package import Directory
 
 /// GET /patients/{id}/consents: a patient's consents and objections, and the form to add one.
 extension ConsentHandler {
-    /// People and care teams to choose from; `cairn directory` has all of them.
-    private static let choicesMax = 500
-
     func patientPage() async throws -> Response {
         try requireNoQuery()
         let patient = try call.resourceID(0)
@@ -15,7 +12,7 @@ extension ConsentHandler {
         let passes = try await node.access.foreignConsents(of: row, for: reader)
         let known = try await node.access.consents.all(of: patient, for: person.id, as: reader)
         let members = try node.peers.members()
-        let choices = try await node.access.careDirectory.choices(atMost: Self.choicesMax)
+        let choices = try await node.access.careDirectory.choices()
         let stamping = try Stamping(person, node)
         // Staff record a patient's decision before a witness, which takes two signatures.
         let speaks = [Role.patient, .guardian].contains { person.knownRoles.contains($0) }

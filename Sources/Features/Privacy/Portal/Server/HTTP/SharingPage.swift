@@ -24,7 +24,7 @@ extension PortalHandler {
         let holdings = try await holdings(account)
         let passes = try await node.access.foreignConsents(of: account.row, for: reader)
         let members = try node.peers.members().filter { $0.until == nil }
-        let people = try await node.access.careDirectory.choices(atMost: Accounts.choicesMax)
+        let people = try await node.access.careDirectory.choices()
         let audiences =
             members.map { ("member:\($0.id)", localized("All staff at \($0.name)")) }
             + people.map { person in
