@@ -21,7 +21,7 @@ struct CorrectionAccess {
         let query = IndexQuery(
             type: "Provenance",
             clauses: [.reference(parameter: "target", anyOf: targets), .isCorrection],
-            limit: Corrector.provenancesMax)
+            limit: .max)
         return try await reader.opening(try index.rows(query, in: reader.scope)) { stored in
             // Every Provenance names its Patient, without a version.
             let prefixes = rows.map { "\($0.reference)/_history/" }

@@ -21,9 +21,6 @@ struct Corrector {
     /// `nil` unless a visit is moved or marked as entered in error.
     private(set) var visit: VisitRecords?
 
-    /// More corrections than a record gets, and few enough to open for a panel.
-    static let provenancesMax = 100
-
     /// Opens a record that the caller may correct.
     ///
     /// - Throws: `NodeError`: `notFound` where it is hidden, `forbidden` for a copy or the wrong

@@ -68,9 +68,6 @@ extension Study {
 struct ViewerPage: RouteHandler {
     let context: RouteContext
 
-    /// A patient's newest reports, among which those of a study are looked for.
-    private static let reportsMax = 1_000
-
     func response() async throws -> Response {
         let reader = try reader
         let patient = try await reader.read(type: "Patient", id: call.argument(0))
@@ -124,7 +121,7 @@ struct ViewerPage: RouteHandler {
         }
         let query = IndexQuery(
             type: "DiagnosticReport", clauses: [.subject(anyOf: [subject])],
-            sort: .lastUpdatedDescending, limit: Self.reportsMax)
+            sort: .lastUpdatedDescending, limit: .max)
         var reports: [(VersionRow, JSONView)] = []
         for found in try records.index.rows(query, in: reader.scope) {
             let report = try await reader.opened(found.row).parsed()

@@ -11,9 +11,6 @@ struct EmergencyQuestion: Sendable {
 struct EmergencyHandler: RouteHandler {
     let context: RouteContext
 
-    /// Most events in one response.
-    private static let shownMax = 1_000
-
     /// POST /api/v1/emergencies
     func breakGlass() async throws -> Response {
         try requireNoQuery()
@@ -146,7 +143,7 @@ struct EmergencyHandler: RouteHandler {
     func list() throws -> EmergencyList {
         let service = node.access.emergencies
         let now = clock()
-        let listed = try service.accesses().prefix(Self.shownMax).map { id, entry in
+        let listed = try service.accesses().map { id, entry in
             let event = entry.event
             let isReviewed = !entry.reviewer.isEmpty
             return EmergencyList.Emergency(
