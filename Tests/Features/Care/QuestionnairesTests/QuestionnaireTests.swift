@@ -17,11 +17,19 @@ import Testing
             try await stage.eachTypeHasItsAnswer()
             try await stage.questionsComeOneAtATime()
             try await stage.whatCannotBeHonouredIsRefused()
+            try await stage.aLongListOfFormsHasPages()
         }
     }
 }
 
 extension FormStage {
+    fileprivate func aLongListOfFormsHasPages() async throws {
+        for number in 10..<61 { try await store("z\(number)", #"{"linkId":"a","type":"string"}"#) }
+        let path = "/care/patients/ada/questionnaires"
+        #expect(try await doctor.get(path).shows("1 to 50 of", "page-offered=2"))
+        #expect(try await doctor.get(path + "?page-offered=2").shows("Form z60"))
+    }
+
     fileprivate func mistakesComeBack() async throws {
         #expect(try await doctor.get("/patients/ada").shows("/care/patients/ada/questionnaires"))
         #expect(try await doctor.get(form).shows("Left", "Right", "Add another"))

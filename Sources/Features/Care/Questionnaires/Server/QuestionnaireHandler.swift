@@ -6,9 +6,6 @@ import Terminology
 struct QuestionnaireHandler: RouteHandler {
     let context: RouteContext
 
-    /// The limit on records in one list.
-    static let listMax = 200
-
     var now: String { Instant.format(Int64(clamping: clock())) }
     var isClinician: Bool {
         !QuestionnairesFeature.clinicians.isDisjoint(with: call.caller?.roles ?? [])
@@ -17,7 +14,7 @@ struct QuestionnaireHandler: RouteHandler {
     static func path(patient: String) -> String { "/care/patients/\(patient)/questionnaires" }
     static func path(response: String) -> String { "/questionnaire-responses/\(response)" }
 
-    func search(_ type: String, _ criteria: SearchQuery.Pairs, atMost limit: Int = listMax)
+    func search(_ type: String, _ criteria: SearchQuery.Pairs, atMost limit: Int = .max)
         async throws -> [StoredVersion]
     {
         try await reader.opened(all: Self.own(type, criteria, atMost: limit, reader))
@@ -41,33 +38,18 @@ struct QuestionnaireHandler: RouteHandler {
     }
 
     func listPage() async throws -> Response {
-        try requireNoQuery()
+        try requireOnlyPages()
         let id = try await patient(call.resourceID(0)).row.fhirID
-        var offered = [WorkItem]()
-        for stored in try await search("Questionnaire", [("status", "active"), ("_sort", "title")])
-        {
-            let json = try stored.parsed()
-            do {
-                _ = try await Questionnaire(stored, reader)
-                offered.append(
-                    WorkItem(
-                        json.title, path: "\(Self.path(patient: id))/\(stored.row.fhirID)",
-                        detail: json["description"]?.string ?? "",
-                        badge: json["version"]?.string.map { "Version \($0)" }))
-            } catch let error as NodeError where error.code == .unprocessable {
-                offered.append(
-                    WorkItem(
-                        json.title, path: nil, detail: error.message, badge: "Not usable",
-                        isUrgent: true))
-            }
-        }
+        let offered = try await list(
+            "offered", of: "Questionnaire", [("status", "active"), ("_sort", "title")]
+        ) { try await offer($0, toPatient: id) }
         let requests = try await requests("requested,rejected", of: id).map(\.workItem)
-        let answered = try await search(
-            "QuestionnaireResponse", [("patient", id), ("_sort", "-authored")]
-        ).map {
-            let reading = Reading(resource: try $0.parsed())
+        let answered = try await list(
+            "answered", of: "QuestionnaireResponse", [("patient", id), ("_sort", "-authored")]
+        ) { stored in
+            let reading = Reading(resource: try stored.parsed())
             return WorkItem(
-                reading.title, path: Self.path(response: $0.row.fhirID),
+                reading.title, path: Self.path(response: stored.row.fhirID),
                 detail: Self.byline(reading.resource), badge: reading.mistake)
         }
         return await page(title: "Questionnaires") { html in
@@ -80,6 +62,32 @@ struct QuestionnaireHandler: RouteHandler {
             html.section("Answered", id: "answered") {
                 $0.worklist(answered, empty: "No answers yet.")
             }
+        }
+    }
+
+    /// The requested page of a search. Only its records are opened.
+    private func list(
+        _ name: String, of type: String, _ criteria: SearchQuery.Pairs,
+        line: (StoredVersion) async throws -> WorkItem
+    ) async throws -> WorkPage {
+        let all = try Self.own(type, criteria, atMost: .max, reader)
+        return try await workPage(of: all, name) { found in
+            guard let stored = try await reader.opened(all: [found]).first else { return nil }
+            return try await line(stored)
+        }
+    }
+
+    private func offer(_ stored: StoredVersion, toPatient id: String) async throws -> WorkItem {
+        let json = try stored.parsed()
+        do {
+            _ = try await Questionnaire(stored, reader)
+            return WorkItem(
+                json.title, path: "\(Self.path(patient: id))/\(stored.row.fhirID)",
+                detail: json["description"]?.string ?? "",
+                badge: json["version"]?.string.map { "Version \($0)" })
+        } catch let error as NodeError where error.code == .unprocessable {
+            return WorkItem(
+                json.title, path: nil, detail: error.message, badge: "Not usable", isUrgent: true)
         }
     }
 

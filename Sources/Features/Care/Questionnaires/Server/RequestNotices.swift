@@ -13,6 +13,8 @@ struct RequestNotices: UrgentNoticeSource {
 
     /// How long a critical answer stays at the top of the inbox, like a result on the home page.
     private static let criticalMs = Duration.days(7).signedMs
+    /// The newest notices of each kind that asks for nothing. The charts have all answers.
+    private static let newsMax = 200
 
     private static func kind(_ name: String, _ headline: String, isAwaited: Bool = false)
         -> Notice.Kind
@@ -33,7 +35,7 @@ struct RequestNotices: UrgentNoticeSource {
             where isMeant: (FoundRecord) -> Bool = { _ in true }
         ) throws {
             let all = [PatientRequest.criterion, ("_sort", "-_lastUpdated")] + criteria
-            let limit = kind.isAwaited ? .max : QuestionnaireHandler.listMax
+            let limit = kind.isAwaited ? .max : Self.newsMax
             for found in try QuestionnaireHandler.own("Task", all, atMost: limit, reader)
             where isMeant(found) {
                 let row = found.row

@@ -42,7 +42,7 @@ struct NamedRequest {
 
 /// Requesting access to another member's records.
 extension PortalHandler {
-    /// Requests on a home page; the inbox has all.
+    /// Requests on one page of the home page's list.
     private static let requestsOnHome = 20
 
     var releaseNames: ReleaseNames { ReleaseNames(context: context) }
@@ -183,21 +183,20 @@ extension PortalHandler {
         let shown = try await node.recordsRequests.all(for: reader).filter {
             $0.party == .requester || $0.isAwaited
         }
-        var items: [WorkItem] = []
-        for seen in shown.prefix(Self.requestsOnHome) {
-            let named = try await named(seen)
-            items.append(
-                WorkItem(
-                    seen.party == .patient
-                        ? localized("Records at \(named.custodian)") : named.patient,
-                    path: named.request.path, detail: named.sentence,
-                    badge: seen.isAwaited ? localized("To answer") : named.status,
-                    isUrgent: seen.isAwaited || named.needsSignature))
+        let size = Self.requestsOnHome
+        let items = try await workPage(of: shown, "access-requests", size: size) { seen in
+            let named = try await self.named(seen)
+            return WorkItem(
+                seen.party == .patient
+                    ? localized("Records at \(named.custodian)") : named.patient,
+                path: named.request.path, detail: named.sentence,
+                badge: seen.isAwaited ? localized("To answer") : named.status,
+                isUrgent: seen.isAwaited || named.needsSignature)
         }
         let isOfficer = try caller.member == node.identity.member && caller.holds(.privacyOfficer)
         guard !items.isEmpty || isOfficer else { return [] }
         return [
-            { [items] html in
+            { html in
                 html.section(localized("Access requests"), id: "access-requests") { html in
                     html.worklist(items, empty: "No request awaits your answer.")
                     if isOfficer { html.buttonRow(Self.reportTitle, Self.reportPath) }
