@@ -11,9 +11,7 @@ extension Index {
     /// A record's position in the order of creation.
     package func position(of record: Identifier) throws -> Int64? {
         try look { db in
-            try Postings(db).row(IndexRow.byRecord, record: record) {
-                $0.integer(IndexRow.idColumn)
-            }
+            try lookUp(IndexRow.byRecord, record: record, db) { $0.integer(IndexRow.idColumn) }
         }
     }
 

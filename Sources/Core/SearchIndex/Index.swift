@@ -24,6 +24,7 @@ package final class Index: Sendable {
     let names = IndexNames()
     /// Made by the first large batch. The running write has it meanwhile.
     let records = Mutex<RecordFilter?>(nil)
+    let recentRecords: RecentRecords
     let planning: IndexPlanning
     let cursors: CursorSeal
     /// `nil` if the index's key is never rotated.
@@ -81,6 +82,7 @@ package final class Index: Sendable {
         self.cursors = cursors
         self.renewal = renewal
         self.planning = planning
+        recentRecords = RecentRecords(count: planning.postings.recentRecords)
         readers = try ReaderPool(vfs)
         writer = isWritable ? try vfs.connect(isReadOnly: false) : nil
     }
@@ -200,6 +202,14 @@ package final class Index: Sendable {
             guard type != Index.unlistedType, let number = try names.number(.type, type, db) else {
                 return nil
             }
+            // Most FHIR ids are record ids.
+            if let record = Identifier(lowercaseHex: fhirId.utf8),
+                let found = try recentRow(
+                    IndexRow.byRecord, record: record, db, read: { try resource($0, db) }),
+                found.type == type, found.fhirId == fhirId
+            {
+                return found
+            }
             return try Postings(db).row(IndexRow.byFHIRID, type: number, fhirId: fhirId) {
                 try IndexRow($0, type: type)
             }
@@ -208,8 +218,26 @@ package final class Index: Sendable {
 
     package func resource(record: Identifier) throws -> IndexRow? {
         try look { db in
-            try Postings(db).row(IndexRow.byRecord, record: record) { try resource($0, db) }
+            try lookUp(IndexRow.byRecord, record: record, db) { try resource($0, db) }
         }
+    }
+
+    /// Reads a record's row.
+    ///
+    /// - Parameter sql: a select that ends with `Postings.ofRecord`.
+    func lookUp<Result>(
+        _ sql: String, record: Identifier, _ db: Database, read: (Row) throws -> Result
+    ) throws -> Result? {
+        if let found = try recentRow(sql, record: record, db, read: read) { return found }
+        return try Postings(db).row(sql, record: record, read: read)
+    }
+
+    /// Like `lookUp`, but `nil` unless the record is one of `recentRecords`.
+    private func recentRow<Result>(
+        _ sql: String, record: Identifier, _ db: Database, read: (Row) throws -> Result
+    ) throws -> Result? {
+        guard let id = recentRecords.row(of: record) else { return nil }
+        return try db.first(sql, [.integer(id), .identifier(record)], read: read)
     }
 
     /// The newest versions of resources of any type that have a reference entry with a target, in
@@ -248,7 +276,7 @@ package final class Index: Sendable {
     /// The search entries of the newest version, for following references.
     package func entries(_ record: Identifier) throws -> [SearchEntry] {
         try look { db in
-            try Postings(db).row(Self.selectEntries, record: record) {
+            try lookUp(Self.selectEntries, record: record, db) {
                 try unpack($0.packedEntries(1), row: $0.integer(0), db)
             } ?? []
         }
@@ -264,13 +292,17 @@ package final class Index: Sendable {
     private func versions(_ sql: String, of record: Identifier, _ values: [SQLValue] = []) throws
         -> [IndexVersionRow]
     {
-        try look { db in
-            try Postings(db).first(.record(record)) { id in
-                let versions = try db.all(sql, [.integer(id), .identifier(record)] + values) {
-                    try version($0, db)
+        try look { db -> [IndexVersionRow] in
+            func stored(inRow id: Int64) throws -> [IndexVersionRow]? {
+                let rows = try db.all(sql, [.integer(id), .identifier(record)] + values) {
+                    try self.version($0, db)
                 }
-                return versions.isEmpty ? nil : versions
-            } ?? []
+                return rows.isEmpty ? nil : rows
+            }
+            if let id = recentRecords.row(of: record), let rows = try stored(inRow: id) {
+                return rows
+            }
+            return try Postings(db).first(.record(record), stored(inRow:)) ?? []
         }
     }
 

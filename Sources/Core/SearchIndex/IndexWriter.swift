@@ -156,6 +156,7 @@ struct IndexWriter {
             subject: version.subject, isDeleted: version.isDeleted,
             entries: try pack(version.entries))
         nextResource += 1
+        index.recentRecords.note(version.record, row: resource.id)
         let height = SQLValue.integer(Int64(clamping: version.height))
         try db.run(
             Self.insertResource,

@@ -245,7 +245,8 @@ extension IndexPlanning {
     static var tinyLevels: IndexPlanning {
         var planning = IndexPlanning()
         planning.postings = PostingLimits(
-            recentKeys: 20, bulkKeys: 60, firstLevelKeys: 50, ratio: 3, blockBytes: 90)
+            recentKeys: 20, bulkKeys: 60, firstLevelKeys: 50, ratio: 3, blockBytes: 90,
+            recentRecords: 4)
         return planning
     }
 }

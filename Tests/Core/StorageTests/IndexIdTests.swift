@@ -33,6 +33,44 @@ import Testing
         #expect(try index.resource(type: "Patient", fhirId: all[0].fhirId.uppercased()) == nil)
     }
 
+    @Test func findingANewRecordCostsTheSameAtAnySize() throws {
+        let folder = TestFolder()
+        let index = try Index.open(in: folder, planning: .tinyLevels)
+        var fixture = IndexFixture(seed: 5)
+        var steps = [Int]()
+        for count in [1, 500] {
+            var batch = IndexBatch(appliedHeight: UInt64(count))
+            batch.versions = (0..<count).map { _ in fixture.version(of: nil) }
+            try index.apply(batch)
+            let new = batch.versions[count - 1]
+            let before = index.steps
+            #expect(try index.resource(record: new.record)?.record == new.record)
+            #expect(try index.resource(type: new.type, fhirId: new.fhirId)?.record == new.record)
+            #expect(try index.position(of: new.record) != nil)
+            #expect(try index.has(new.record, new.version))
+            steps.append(index.steps - before)
+        }
+        #expect(steps[1] <= steps[0])
+    }
+
+    @Test func anErasedRecordIsNotFoundInTheRowThatAnotherTook() throws {
+        let folder = TestFolder()
+        let index = try Index.open(in: folder)
+        var fixture = IndexFixture(seed: 6)
+        let erased = fixture.version(of: nil)
+        var next = fixture.version(of: nil)
+        next.type = erased.type
+        var batches = (1...3).map { IndexBatch(appliedHeight: UInt64($0)) }
+        batches[0].versions = [erased]
+        batches[1].erased = [erased.record]
+        batches[2].versions = [next]
+        for batch in batches { try index.apply(batch) }
+        #expect(try index.position(of: next.record) == 1)
+        #expect(try index.resource(record: erased.record) == nil)
+        #expect(try index.resource(type: erased.type, fhirId: erased.fhirId) == nil)
+        #expect(try index.history(erased.record).isEmpty)
+    }
+
     /// The filter of known records is made from the postings, here after a restart.
     @Test func aLargeBatchUpdatesTheRecordsThatAreThere() throws {
         let folder = TestFolder()

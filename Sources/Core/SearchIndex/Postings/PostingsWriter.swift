@@ -13,6 +13,8 @@ struct PostingLimits: Sendable {
     var ratio = 8
     /// The most that fits one page of the table.
     var blockBytes = 3_984
+    /// New records that are found without the postings: those of some seconds of an import.
+    var recentRecords = 32_768
 }
 
 /// Changes the postings within one write transaction.
