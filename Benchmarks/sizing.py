@@ -29,8 +29,9 @@ from servers import Cairn, cairn, run
 
 IDLE_SECONDS = 11
 SETTLE_SECONDS = 1
-# Each restart flushes a file of the state, and RocksDB compacts ten (KeyValueOptions.newFilesMax).
-RESTARTS = 10
+# Each restart flushes a file of the state, and RocksDB compacts thirty
+# (KeyValueOptions.apartNewFilesMax).
+RESTARTS = 30
 DAY_SECONDS = 86_400
 # The assumed workloads.
 PRACTICE_WRITES, HOSPITAL_WRITES = 2_000, 100_000

@@ -111,6 +111,10 @@ final class Connection: @unchecked Sendable {
             rocksdb_options_set_create_missing_column_families(
                 options, configuration.readOnly ? 0 : 1)
             rocksdb_options_set_atomic_flush(options, 1)
+            rocksdb_options_set_max_bytes_for_level_base(
+                options, KeyValueOptions.besideApartLevelBytes)
+            rocksdb_options_set_max_bytes_for_level_multiplier(
+                options, KeyValueOptions.levelRatioWithApart)
         }
         rocksdb_options_set_write_buffer_size(
             options, MemoryProfile.scaled(configuration.writeBufferBytes))

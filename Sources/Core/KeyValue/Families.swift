@@ -86,6 +86,9 @@ struct Families {
         let range = lacked && configuration.readOnly ? nil : configuration.apart
         var opened = [mainName]
         if range != nil { opened.append(apartName) }
+        // RocksDB keeps its own copy of each family's options.
+        let apartOptions = makeApartOptions(from: options, configuration)
+        defer { rocksdb_options_destroy(apartOptions) }
         var message: UnsafeMutablePointer<CChar>?
         var handles = [OpaquePointer?](repeating: nil, count: opened.count)
         let text = opened.map { Array($0.utf8CString) }.flatMap { $0 }
@@ -96,7 +99,7 @@ struct Families {
                 starts.append(text.baseAddress?.advanced(by: next))
                 next += name.utf8.count + 1
             }
-            let each = [OpaquePointer?](repeating: options, count: opened.count)
+            let each: [OpaquePointer?] = [options, apartOptions]
             return configuration.readOnly
                 ? rocksdb_open_for_read_only_column_families(
                     options, path, Int32(opened.count), starts, each, &handles, 0, &message)
@@ -111,6 +114,21 @@ struct Families {
         if let range, let handle = handles[1] { apart = (range, handle) }
         return Opened(
             database: database, families: Families(main: main, apart: apart), lackedApart: lacked)
+    }
+
+    /// A copy of a store's options with the levels of the second family.
+    private static func makeApartOptions(
+        from main: OpaquePointer, _ configuration: KeyValueOptions
+    ) -> OpaquePointer {
+        let options: OpaquePointer = rocksdb_options_create_copy(main)
+        let files = KeyValueOptions.apartNewFilesMax
+        let fileBytes = MemoryProfile.scaled(configuration.writeBufferBytes)
+        rocksdb_options_set_level0_file_num_compaction_trigger(options, files)
+        rocksdb_options_set_level0_slowdown_writes_trigger(
+            options, KeyValueOptions.apartFilesToSlow)
+        rocksdb_options_set_level0_stop_writes_trigger(options, KeyValueOptions.apartFilesToStop)
+        rocksdb_options_set_max_bytes_for_level_base(options, UInt64(Int(files) * fileBytes))
+        return options
     }
 
     /// The families of a folder; `nil` where there is no store in it.

@@ -27,7 +27,7 @@ package struct KeyValueOptions: Sendable {
     package var pruning: VersionPruning?
 
     /// A key range stored in its own column family. If its rows are many and large, this speeds up
-    /// reads and writes of the others.
+    /// reads and writes of the others. It has many files, so it suits point reads and not scans.
     package var apart: KeyRange?
 
     package init() {}
@@ -45,6 +45,18 @@ package struct KeyValueOptions: Sendable {
     /// Flushed files that are merged into the next level together. Keys are random, so each merge
     /// rewrites that whole level; RocksDB's default is 4.
     static let newFilesMax: Int32 = 10
+    /// The same for the `apart` family, whose first level holds as much as these files. Rows that
+    /// are soon replaced then end in that level, after one or two merges.
+    static let apartNewFilesMax: Int32 = 30
+    /// Flushed files of that family from which writes slow down, and from which they stop.
+    static let apartFilesToSlow: Int32 = 45
+    static let apartFilesToStop: Int32 = 60
+    /// The first level of the other family. That is flushed whenever the `apart` one is, so its new
+    /// files are too small to be merged into RocksDB's usual 256 MiB.
+    static let besideApartLevelBytes: UInt64 = 64 << 20
+    /// Each further level of both families holds so many times more. A row is rewritten about half
+    /// as many times in each; RocksDB's default is 10.
+    static let levelRatioWithApart = 5.0
     /// Ten bits a key make one in a hundred reads of an absent key touch the disk.
     static let bloomBitsPerKey = 10.0
     /// What a memtable's filter takes of its size.

@@ -75,6 +75,22 @@ import Testing
         reader.close()
     }
 
+    /// RocksDB notes in the folder what it was opened with.
+    @Test func eachFamilyHasLevelsOfItsOwnSize() throws {
+        let folder = TestFolder()
+        try KeyValueStore.open(path: folder.path, options: options()).close()
+        let notes = try folder.contents().filter { $0.key.hasPrefix("OPTIONS-") }
+        let newest = try #require(notes.max { $0.key < $1.key })
+        let families = String(decoding: newest.value, as: UTF8.self)
+            .components(separatedBy: "[CFOptions ").dropFirst()
+        let expected = [(files: 10, bytes: 64 << 20), (files: 30, bytes: 240 << 20)]
+        #expect(families.count == expected.count)
+        for (text, level) in zip(families, expected) {
+            #expect(text.contains("level0_file_num_compaction_trigger=\(level.files)\n"))
+            #expect(text.contains("max_bytes_for_level_base=\(level.bytes)\n"))
+        }
+    }
+
     @Test func missingColumnFamilyIsReported() throws {
         let folder = TestFolder()
         let store = try KeyValueStore.open(path: folder.path, options: options(apart: false))

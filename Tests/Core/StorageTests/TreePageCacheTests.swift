@@ -14,6 +14,14 @@ import Testing
         #expect(cache.page(names[1]) == nil)
     }
 
+    @Test func leavesItsRoomToTheUpperPages() {
+        let cache = TreePageCache()
+        let places: [[UInt8]] = [[5, 1, 2, 0x30], [6, 1, 2, 0x34], PageName.root]
+        let names = places.map { PageName.versioned($0, 1) }
+        for name in names { cache.note(name, [7]) }
+        #expect(names.map(cache.page) == [[7], nil, nil])
+    }
+
     @Test func aFullCacheRenewsItsPlacesAndTakesNoOthers() {
         let cache = TreePageCache(bytesMax: 1)
         let names = [

@@ -15,12 +15,15 @@ final class TreePageCache: Sendable {
 
     /// What a page takes beside its bytes.
     private static let overheadBytes = 96
+    /// Down to this depth there are 1.1 million places. A deeper page is seldom read again.
+    private static let depthMax: UInt8 = 5
 
     private let bytesMax: Int
     private let state = Mutex(State())
 
-    /// The default holds all pages of a million entries.
-    init(bytesMax: Int = MemoryProfile.scaled(160 << 20)) { self.bytesMax = bytesMax }
+    /// The default holds nearly all the pages that a tree of ten million entries reads. Renewed
+    /// pages may grow to twice `bytesMax`.
+    init(bytesMax: Int = MemoryProfile.scaled(320 << 20)) { self.bytesMax = bytesMax }
 
     func page(_ name: [UInt8]) -> [UInt8]? {
         guard let (place, version) = Self.split(name),
@@ -46,10 +49,10 @@ final class TreePageCache: Sendable {
 
     func removeAll() { state.withLock { $0 = State() } }
 
-    /// A page's place as a number; `nil` for roots, and for pages too deep for that.
+    /// A page's place as a number; `nil` for roots, and for pages below `depthMax`.
     private static func split(_ name: [UInt8]) -> (place: UInt64, version: UInt64)? {
         guard let (place, version) = PageName.split(name), place.count <= 8,
-            place.first != PageName.root.first
+            let depth = place.first, depth <= depthMax
         else { return nil }
         return (place.reduce(0) { $0 << 8 | UInt64($1) }, version)
     }
