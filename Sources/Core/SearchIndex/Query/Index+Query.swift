@@ -83,11 +83,10 @@ extension Index {
     /// Whether a record matches all clauses. An `IndexScope` may call this within a query.
     package func holds(_ clauses: [IndexClause], for record: Identifier) throws -> Bool {
         try look { db in
-            let postings = try Postings(db)
-            return try postings.row(Self.selectCandidate, record: record) { row in
+            try lookUp(Self.selectCandidate, record: record, db) { row in
                 let clause = try CompiledClause(
                     .all(clauses), type: row.integer(IndexRow.typeColumn), names, db)
-                return try Matcher(postings, .whole, for: planning.judgesFor).holds(
+                return try Matcher(Postings(db), .whole, for: planning.judgesFor).holds(
                     clause, Candidate(row))
             } ?? false
         }
