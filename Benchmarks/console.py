@@ -4,7 +4,7 @@
 Starts a node in a folder of its own, loads one sample patient with at least RECORDS records, logs a
 browser in, and opens the page again and again with an empty cache. Prints milliseconds since the
 navigation began: first contentful paint; interactive, when the summary, tabs and keys work; complete, when
-the timeline, opened at once with its older records, has drawn all records; and beside them the same browser's first contentful paint of the log-in page.
+the timeline, opened at once with its whole span, has drawn all records; and beside them the same browser's first contentful paint of the log-in page.
 
 With --combined, a clinic holds the records and shares them with a hospital that has the same patient,
 and the page is the hospital's: its own records and the copies together.
@@ -124,7 +124,7 @@ def main():
                 browser.wait(f"{INTERACTIVE} && {PAINT}")
                 browser.run("document.getElementById('tab-timeline').click()")
                 browser.wait("document.querySelector('#list li')")
-                browser.run("document.querySelector('.older').click()")
+                browser.run("document.querySelector('[data-span=all]').click()")
                 browser.wait(COMPLETE)
                 paints.append(browser.run(f"return {PAINT}"))
                 interactives.append(browser.run(f"return {INTERACTIVE}"))

@@ -40,7 +40,10 @@ package enum ConsoleEndpoints: EndpointProvider {
                 query: [
                     .init(
                         name: "part", summary: "`newest` for only the most recent records.",
-                        schema: APISchema.string)
+                        schema: APISchema.string),
+                    .init(
+                        name: "count", summary: "How many of those; 200 by default.",
+                        schema: APISchema.integer),
                 ],
                 problems: [404, 410])
         ) { try await ConsoleHandler($0).patientTimeline() }.translated,

@@ -80,6 +80,12 @@ extension ConsoleHandler {
             })
     }
 
+    /// The patient whom the path names.
+    func patientRow() async throws -> VersionRow {
+        let id = try call.resourceID(0)
+        return try await reader.read(type: "Patient", id: id).row
+    }
+
     private func tabs(of results: ChartResults) -> [Tab] {
         results.isEmpty
             ? [] : [Tab("results", localized("Results")) { results.writeResults(to: &$0) }]

@@ -57,7 +57,7 @@ struct Timeline {
 
     /// Records of one type that are drawn; the newest where there are more.
     static let recordsPerTypeMax = 20_000
-    /// Records that the page draws until its reader asks for all: a few screens of its list.
+    /// Records that the page draws until its reader asks for more: a few screens of its list.
     static let newestMax = 200
 
     fileprivate struct Series: Hashable, Sendable {
@@ -306,11 +306,12 @@ struct Timeline {
 extension ConsoleHandler {
     /// GET /patients/{id}/timeline
     func patientTimeline() async throws -> Response {
-        try parameters.requireOnly(["part"])
+        try parameters.requireOnly(["part", "count"])
         let part = try parameters.value("part")
         guard part == nil || part == "newest" else {
             throw NodeError(.badRequest, "part must be newest", hint: "omit it to get all records")
         }
+        let count = try newestCount(isNewest: part != nil)
         let reader = try reader.forPeople()
         let patient = try await patientRow()
         let stored = try await reader.opened(patient)
@@ -325,7 +326,7 @@ extension ConsoleHandler {
             }
         } else {
             (rows, hasOlder) = try reader.compartment(patient.record).latest(
-                types: types, atMost: Timeline.newestMax)
+                types: types, atMost: count)
             rows.reverse()
         }
         var timeline = Timeline(try MemberNames(node))
@@ -340,6 +341,18 @@ extension ConsoleHandler {
         }
         return Response.guarded(
             Response.json(timeline.json(birth: birth, hasOlder: hasOlder), isFHIR: false))
+    }
+
+    /// How many of the newest records the query asks for.
+    private func newestCount(isNewest: Bool) throws -> Int {
+        guard let text = try parameters.value("count") else { return Timeline.newestMax }
+        guard isNewest, let count = Int(text), (1...Timeline.recordsPerTypeMax).contains(count)
+        else {
+            throw NodeError(
+                .badRequest, "count must be from 1 to \(Timeline.recordsPerTypeMax)",
+                hint: "use it with part=newest")
+        }
+        return count
     }
 
     /// Reads versions on all cores, in order.
@@ -382,11 +395,5 @@ extension ConsoleHandler {
             for try await part in group { parts.append(part) }
             return parts.sorted { $0.0 < $1.0 }.map(\.1)
         }
-    }
-
-    /// The patient whom the path names.
-    func patientRow() async throws -> VersionRow {
-        let id = try call.resourceID(0)
-        return try await reader.read(type: "Patient", id: id).row
     }
 }

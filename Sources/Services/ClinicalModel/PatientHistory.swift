@@ -60,11 +60,6 @@ package struct PatientHistory: Sendable {
         return listing
     }
 
-    /// Her visits and stays, planned and cancelled ones too.
-    package func visits(atMost limit: Int) async throws -> Listing {
-        try await newest("Encounter", [.notEnteredInError], limit)
-    }
-
     private func current(_ type: String) async throws -> Listing {
         let nowMs = Int64(clamping: reader.records.clock())
         var listing = try await newest(type, [.counted(type)])

@@ -21,14 +21,16 @@ const linked = /^(Condition|DiagnosticReport|DocumentReference|Encounter|Imaging
 /** One below the lanes, and one at the end of the list. */
 const older = [state, more].map((place) => {
   const button = Object.assign(document.createElement("button"), {
-    type: "button", className: "plain older", hidden: true, textContent: localized("Open older records"), onclick: needOlder,
+    type: "button", className: "plain older", hidden: true, textContent: localized("Open older records"), onclick: () => needOlder(nextPart),
   });
   place.after(button);
   return button;
 });
 
 let loading;
-let loadingOlder;
+let loadingOlder = Promise.resolve();
+/** How many of the newest records were last asked for. */
+let newest = 200;
 let data;
 let timeline;
 let shown = [];
@@ -250,14 +252,22 @@ async function load(query) {
 
 /** Reading records fills the access log, so it waits until somebody looks. */
 function needRecords() {
-  return (loading ??= load("?part=newest"));
+  return (loading ??= load(`?part=newest&count=${newest}`));
 }
 
-/** Reading a whole chart is slow, so it waits until somebody asks for more than the newest. */
-function needOlder() {
-  if (!data?.hasOlder) return;
-  state.textContent = localized("The newest {0} records. Opening older ones…", data.items.length);
-  return (loadingOlder ??= load("").then(() => { loadingOlder = null; }));
+/** Reading a whole chart is slow, so it waits until somebody asks. `query` may choose a part. */
+function needOlder(query = () => "") {
+  return (loadingOlder = loadingOlder.then(() => {
+    if (!data?.hasOlder) return;
+    state.textContent = localized("The newest {0} records. Opening older ones…", data.items.length);
+    return load(query());
+  }));
+}
+
+/** The query for twice as many records, or for all once that many are as slow. */
+function nextPart() {
+  newest *= 2;
+  return newest < 10_000 ? `?part=newest&count=${newest}` : "";
 }
 
 const view = document.getElementById("view-timeline");

@@ -1,4 +1,4 @@
-// The tabs pattern of WAI-ARIA. A reload keeps the tab.
+// The tabs pattern of WAI-ARIA. A reload keeps the tab, and a query parameter with a tab's name opens it.
 
 const tabs = [...document.querySelectorAll("[role=tab]")];
 const memory = `tab ${location.pathname}`;
@@ -23,4 +23,5 @@ tabs.forEach((tab, at) => {
     next.focus();
   });
 });
-showTab(performance.getEntriesByType("navigation")[0]?.type === "navigate" ? tabs[0]?.id : sessionStorage.getItem(memory));
+const named = tabs.find((tab) => new URLSearchParams(location.search).has(tab.id.replace("tab-", "")));
+showTab(performance.getEntriesByType("navigation")[0]?.type === "navigate" ? (named ?? tabs[0])?.id : sessionStorage.getItem(memory));

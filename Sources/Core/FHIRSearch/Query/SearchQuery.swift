@@ -130,6 +130,13 @@ package struct SearchQuery: Sendable {
 
     mutating func add(_ criterion: SearchCriterion) { criteria.append(criterion) }
 
+    /// A copy with one more condition, which no parameter expresses.
+    package func requiring(_ clause: IndexClause) -> SearchQuery {
+        var query = self
+        query.add(SearchCriterion(code: "", modifier: nil, clause: clause))
+        return query
+    }
+
     func ignoring(_ names: Set<String>) -> SearchQuery {
         var query = self
         query.ignored = names

@@ -81,6 +81,34 @@ extension Clinic {
         }
     }
 
+    @Test func aFullWeekShowsTheDaysThatFitAndLinksToTheOthers() async throws {
+        try await Clinic.with { clinic in
+            let days = ["2090-02-27", "2090-02-28", Clinic.day, "2090-03-02"]
+            let all = (0..<160).map { number -> (String, String, String) in
+                let hour = "\(days[number / 40])T\(10 + number % 10)"
+                let elements = """
+                    ,"status":"booked","start":"\(hour):00:00Z","end":"\(hour):20:00Z",
+                    "participant":[{"status":"accepted","actor":{"reference":"Patient/41"}},
+                    {"status":"accepted","actor":{"identifier":
+                    {"system":"\(Records.personSystem)","value":"\(clinic.doctor.id)"}}}]
+                    """
+                return ("Appointment", "a\(number)", elements)
+            }
+            try await clinic.putAll(all)
+            let path = "/care/schedule?week=\(clinic.doctor.id)&day="
+            for (day, numbers, other) in [
+                (days[0], 0..<120, days[3]), (days[3], 40..<160, days[0]),
+            ] {
+                let page = try await clinic.clerk.get(path + day)
+                let listed = page.text.matches(of: /href="\/care\/appointments\/a(\d+)"/)
+                    .compactMap { Int($0.1) }
+                #expect(listed.sorted() == Array(numbers))
+                #expect(page.shows("too full", "day=\(other)&amp;week="))
+            }
+            #expect(try await !clinic.clerk.get(path + "2090-03-08").shows("too full"))
+        }
+    }
+
     @Test func aMoveTakesAFreeSlotAndThePatientIsTold() async throws {
         try await Clinic.with { clinic in
             let clerk = clinic.clerk

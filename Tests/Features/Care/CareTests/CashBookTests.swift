@@ -121,6 +121,45 @@ extension Clinic {
         }
     }
 
+    @Test func aMonthIsCountedWithoutOpeningItsVisits() async throws {
+        try await Clinic.with { clinic in
+            let subject = #","subject":{"reference":"Patient/41"}"#
+            func visit(_ id: String, _ kind: String, _ start: String, _ more: String = "")
+                -> (String, String, String)
+            {
+                let elements =
+                    #","status":"finished","class":{"code":"\#(kind)"},"#
+                    + #""period":{"start":"\#(start)"}"#
+                return ("Encounter", id, subject + elements + more)
+            }
+            func diagnosis(_ id: String, _ name: String, in visit: String) -> (
+                String, String, String
+            ) {
+                let elements =
+                    #","code":{"text":"\#(name)"},"encounter":{"reference":"Encounter/\#(visit)"}"#
+                return ("Condition", id, subject + elements)
+            }
+            var all = [(String, String, String)]()
+            for number in 0..<40 {
+                all.append(visit("v\(number)", "AMB", "2021-01-10T09:00:00Z"))
+                all.append(
+                    diagnosis("c\(number)", number < 30 ? "Cough" : "Rash", in: "v\(number)"))
+            }
+            let naming = #","diagnosis":[{"condition":{"reference":"Condition/c0"}}]"#
+            all += [
+                diagnosis("again", "cough", in: "v1"), visit("first", "HH", "2021-01-01", naming),
+                visit("last", "OBSENC", "2021-01-31"), visit("year", "AMB", "2021"),
+                visit("after", "AMB", "2021-02-01"), visit("before", "AMB", "2020-12-31"),
+            ]
+            try await clinic.putAll(all)
+            let path = Self.book + ".csv?month=2021-01"
+            let report = try await clinic.doctor.get(path)
+            #expect(report.shows(#""Outpatient visit",,40,"#, #""Home visit",,1,"#))
+            #expect(report.shows(#""Other visit",,1,"#, #"ough",,31,"#, #""Rash",,10,"#))
+            try await clinic.requireOpens(atMost: 15, clinic.doctor, path)
+        }
+    }
+
     @Test func aCloseNeedsAReasonForADifferenceAndNoticesLaterMoney() async throws {
         try await Clinic.with { clinic in
             let clerk = clinic.clerk

@@ -79,6 +79,7 @@ import Testing
             late = try await doctor.post(path, form: late).passingOn(late)
             let asked = try await doctor.post(path, form: late)
             #expect(asked.status == 422 && asked.shows("already signed", "Longer"))
+            #expect(asked.shows("in another tab") && !asked.shows("closed visit"))
             #expect(try await doctor.find("DocumentReference").count == 1)
             late["again"] = "yes"
             for _ in 0..<2 { try await doctor.save(path, late) }

@@ -4,6 +4,19 @@ import Testing
 
 @testable import NodeTestSupport
 
+extension Clinic {
+    /// Requires that a page opens few versions. The node's workers count too, until they are idle.
+    func requireOpens(atMost limit: Int, _ person: TestPerson, _ path: String) async throws {
+        var opened = Int.max
+        for _ in 0..<30 where opened > limit {
+            let before = try site.node.workCounts()
+            try #require(await person.get(path).status == 200)
+            opened = (try site.node.workCounts() - before).openedVersions
+        }
+        #expect(opened <= limit, "\(path)")
+    }
+}
+
 /// Long lists have pages and a total, and lose nobody.
 @Suite(.features) struct LongListTests {
     @Test func aLongQueueStartsWithThoseWhoHaveWaitedLongest() async throws {
@@ -24,7 +37,7 @@ import Testing
         }
     }
 
-    @Test func aChartListsTheLatestBillsAndEveryUnpaidOne() async throws {
+    @Test func aChartListsBillsInPagesWithTheUnpaidOnesFirst() async throws {
         try await Clinic.with { clinic in
             func invoice(_ id: String, _ status: String, year: Int) -> (String, String, String) {
                 let elements = """
@@ -35,23 +48,51 @@ import Testing
             }
             try await clinic.putAll([invoice("b0", "issued", year: 2000)])
             try await clinic.putAll((1...22).map { invoice("b\($0)", "balanced", year: 2000 + $0) })
-            for (query, count) in [("", 21), ("?bills=all", 23)] {
+            var listed = [Int]()
+            for query in ["", "?bills=2"] {
                 let reply = try await clinic.doctor.get("/patients/41" + query)
-                let listed = reply.text.matches(of: /href="\/care\/invoices\/b(\d+)"/)
+                listed += reply.text.matches(of: /href="\/care\/invoices\/b(\d+)"/)
                     .compactMap { Int($0.1) }
-                #expect(listed.count == count && listed.contains(0))
-                #expect(reply.shows("Show all bills") == query.isEmpty)
+                #expect(reply.shows("of 23.", "To pay: 40.00 EUR"))
             }
+            #expect(listed == [0] + Array((1...22).reversed()))
+        }
+    }
+
+    @Test func aChartListsVisitsInPages() async throws {
+        try await Clinic.with { clinic in
+            let visits = (0...105).map { number -> (String, String, String) in
+                let status = number == 0 ? "entered-in-error" : "finished"
+                let elements = """
+                    ,"subject":{"reference":"Patient/41"},"status":"\(status)",
+                    "class":{"code":"AMB"},"period":{"start":"\(2020 - number)-01-01"}
+                    """
+                return ("Encounter", "v\(number)", elements)
+            }
+            try await clinic.putAll(visits)
+            var listed = [Int]()
+            for page in 1...6 {
+                let reply = try await clinic.doctor.get("/patients/41?visits=\(page)")
+                listed += reply.text.matches(of: /visits\/v(\d+)\/summary/).compactMap { Int($0.1) }
+                #expect(reply.shows("of 105."))
+            }
+            #expect(listed == Array(1...105))
+            try await clinic.requireOpens(atMost: 60, clinic.doctor, "/patients/41?visits=5")
+
+            let part = "/patients/41/timeline?part=newest&count="
+            let newest = try await clinic.doctor.get(part + "5")
+            #expect(newest.shows(#""v1""#, #""hasOlder":true"#) && !newest.shows(#""v5""#))
+            #expect(try await clinic.doctor.get(part + "0").status == 400)
         }
     }
 
     @Test func aLargeRecallListsEverybody() async throws {
         try await Clinic.with { clinic in
-            let count = Soak.times(510, long: 2_000)
+            let count = Soak.times(210, long: 6_010)
             try await register(count, with: "Condition", clinic) { _ in
                 #""code":{"coding":[{"system":"http://hl7.org/fhir/sid/icd-10","code":"E11.9"}]}"#
             }
-            // Those without a name come first.
+            // Those without a name come last.
             for (id, family) in [("p0", "Young"), ("p1", "Évora")] {
                 try await clinic.site.put("Patient", id, #","name":[{"family":"\#(family)"}]"#)
             }
@@ -59,12 +100,14 @@ import Testing
                 "/care/recalls",
                 ["name": "Diabetes", "with": "diabetes", "without": "HbA1c", "months": "6"])
             var listed = [Int]()
-            for page in 1...(count + 499) / 500 {
+            let last = count / 100 + 1
+            for page in 1...last {
                 let reply = try await clinic.nurse.get(list + "?page=\(page)")
                 #expect(reply.shows("can read: \(count)"))
                 listed += patients(in: reply)
             }
-            #expect(listed.sorted() == Array(0..<count) && listed.suffix(2) == [1, 0])
+            #expect(listed.sorted() == Array(0..<count) && listed.prefix(2) == [1, 0])
+            try await clinic.requireOpens(atMost: 40, clinic.nurse, list + "?page=\(last)")
         }
     }
 

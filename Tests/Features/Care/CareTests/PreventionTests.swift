@@ -132,6 +132,51 @@ import Testing
         }
     }
 
+    @Test func aRecallJudgesByTheIndexAsByTheRecords() async throws {
+        try await Clinic.with { clinic in
+            func put(_ type: String, _ id: String, _ elements: String) async throws {
+                try await clinic.site.put(
+                    type, id, #","subject":{"reference":"Patient/\#(id)"},"# + elements)
+            }
+            func coded(_ name: String, _ code: String) -> String {
+                #""\#(name)":{"coding":[{"code":"\#(code)"}]}"#
+            }
+            let diabetes = coded("code", "E119")
+            let conditions = [
+                "active": diabetes + "," + coded("clinicalStatus", "active"),
+                "resolved": diabetes + "," + coded("clinicalStatus", "resolved"),
+                "refuted": diabetes + "," + coded("verificationStatus", "refuted"),
+                "ended": diabetes + #","abatementDateTime":"2020""#,
+                "outgrown": diabetes + #","abatementAge":{"value":20,"unit":"a"}"#,
+                "over": diabetes + #","abatementString":"After the birth""#,
+                "ending": diabetes + #","abatementDateTime":"2090""#,
+                "foreign":
+                    #""code":{"coding":[{"system":"http://read.info/readv2","code":"E11"}]}"#,
+                "tested": diabetes, "spoilt": diabetes, "duplicate": diabetes,
+            ]
+            for (id, elements) in conditions {
+                try await clinic.site.put("Patient", id)
+                try await put("Condition", id, elements)
+            }
+            let test =
+                #""status":"final","effectiveDateTime":"\#(moment())","#
+                + coded("code", "4548-4")
+            try await put("Observation", "tested", test)
+            try await put("Observation", "spoilt", test + #","dataAbsentReason":{"text":"Clot"}"#)
+            try await clinic.site.put(
+                "Patient", "duplicate",
+                #","link":[{"type":"replaced-by","other":{"reference":"Patient/41"}}]"#)
+            let list = try await clinic.nurse.save(
+                "/care/recalls",
+                ["name": "Diabetes", "with": "diabetes", "without": "HbA1c", "months": "6"])
+            let page = try await clinic.nurse.wait(list, for: "can read: 4")
+            let listed = page.text.matches(of: /href="\/patients\/(\w+)"/).map { String($0.1) }
+            #expect(Set(listed) == ["active", "ending", "spoilt", "41"])
+            try await put("Observation", "41", test)
+            #expect(try await clinic.nurse.get(list).shows("can read: 3"))
+        }
+    }
+
     @Test func aChartDoesNotWaitForAManufacturer() async throws {
         try await TestNetwork.with(["Clinic", "Maker", "Hospital"]) { net in
             _ = try await (

@@ -21,8 +21,6 @@ package struct DiagnosisGroup: Sendable {
         "tuberculosis": "A16 A17 A18 A19", "tb": "A16 A17 A18 A19",
         "anemia": "D50 D51 D52 D53 D55 D56 D57 D58 D59 D60 D61 D62 D63 D64",
     ].map { (words: Words.significant($0), codes: $1.split(separator: " ").map(String.init)) }
-    /// As many as fit into the value of one search.
-    private static let termsPerSearch = 4
 
     private var codes: Set<String> = []
     private var names: Set<String> = []
@@ -63,27 +61,56 @@ package struct DiagnosisGroup: Sendable {
     /// Its ICD-10 codes, in order.
     package var icd10: [String] { codes.filter(ICD10CM.isCode).sorted() }
 
-    /// Values of `_content` that together find every Condition with one of its codes or names.
-    package var searches: [String] {
+    /// Matches at least each Condition whose text has one of its codes or names.
+    package var isNamed: IndexClause {
         let categories = Set(codes.map { ICD10CM.isCode($0) ? String($0.prefix(3)) : $0 })
-        let terms = categories.union(names).sorted().map { "\"\($0)\"" }
-        return stride(from: 0, to: terms.count, by: Self.termsPerSearch).map {
-            terms[$0...].prefix(Self.termsPerSearch).joined(separator: ",")
+        let terms = categories.union(names).sorted()
+        return .any([
+            .text(parameter: "_content", anyOf: terms), .text(parameter: "_text", anyOf: terms),
+        ])
+    }
+
+    /// Matches the Conditions that are `Match.coded`.
+    ///
+    /// - Parameter codings: all that any Condition has.
+    package func isCoded(among codings: [(system: String?, code: String)]) -> IndexClause {
+        let own = icd10
+        var matches = [TokenMatch]()
+        for (system, code) in codings where includes(code, of: system, icd10: own) {
+            let exact = system.map { TokenMatch.exact(system: $0, code: code) }
+            matches.append(exact ?? .noSystem(code: code))
         }
+        return .token(parameter: "code", anyOf: matches)
+    }
+
+    /// Matches Conditions that cannot be `Match.other`, because they have no ICD-10 code.
+    package static var isUndecided: IndexClause {
+        .not(.otherToken(parameter: "code", than: [.system(TermSystem.snomed.rawValue)]))
+    }
+
+    private func includes(_ code: String, of system: String?, icd10 own: [String]) -> Bool {
+        if system == TermSystem.snomed.rawValue { return codes.contains(code) }
+        guard let stated = Self.icd10Code(code, of: system) else { return false }
+        return own.contains { stated.hasPrefix($0) }
+    }
+
+    /// A code with its dot; `nil` if it is not one of ICD-10.
+    private static func icd10Code(_ code: String, of system: String?) -> String? {
+        let dotted = ICD10CM.dotted(code)
+        let isICD10 = system?.lowercased().replacing("-", with: "").contains("icd10") ?? true
+        return isICD10 && ICD10CM.isCode(dotted) ? dotted : nil
     }
 
     /// `nil` if the Condition has nothing to do with the group.
     ///
     /// - Parameter hasWords: whether a search for the typed text found it.
     package func match(_ condition: JSONView, hasWords: Bool) -> Match? {
-        let stated = condition.codings("code").filter {
-            $0.system?.lowercased().replacing("-", with: "").contains("icd10") ?? true
-        }.compactMap(\.code).map(ICD10CM.dotted).filter(ICD10CM.isCode)
         let own = icd10
-        if stated.contains(where: { own.contains(where: $0.hasPrefix) })
-            || !codes.isDisjoint(with: condition.codes("code", in: TermSystem.snomed.rawValue))
-        {
-            return .coded
+        var stated = [String]()
+        for coding in condition.codings("code") {
+            guard let code = coding.code else { continue }
+            if includes(code, of: coding.system, icd10: own) { return .coded }
+            if let dotted = Self.icd10Code(code, of: coding.system) { stated.append(dotted) }
         }
         let title = Set(Words.of(condition["code"]?.concept ?? ""))
         guard hasWords || names.contains(where: { title.isSuperset(of: Words.significant($0)) })

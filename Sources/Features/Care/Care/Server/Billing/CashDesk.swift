@@ -13,7 +13,8 @@ struct CashDesk: CareHandler {
 
     /// The lock under which entries are added and days are closed.
     static let turn = "cash"
-    /// The visits that one page of the earlier ones looks through. Each takes a query.
+    /// The visits that one page of the earlier ones looks through. Listing or counting all of
+    /// them would take a pass over every visit and invoice.
     private static let examinedMax = 250
 
     /// The oldest first, without an access decision.
@@ -136,8 +137,10 @@ struct CashDesk: CareHandler {
         var found = [VersionRow]()
         for _ in 0..<Self.examinedMax / ListPage.rowsMax {
             let part = try records.index.page([query], in: .whole)
-            found += try part.found.map(\.row).filter { visit in
-                try !listed.contains(visit.record) && !list.rule.isBilled(visit)
+            let visits = part.found.map(\.row).filter { !listed.contains($0.record) }
+            let billed = try list.rule.billed(among: visits)
+            found += try visits.filter { visit in
+                try !billed.contains(visit.fhirID)
                     && records.index.ask { try $0.holds(UnbilledVisits.closed, for: visit.record) }
             }
             query.cursor = part.nextCursor

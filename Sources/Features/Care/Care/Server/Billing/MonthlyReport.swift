@@ -6,8 +6,15 @@ import Insurance
 struct MonthlyReport {
     private typealias Count = (name: String, code: String?, count: Int)
 
-    /// The visits that one query names.
-    private static let visitsMax = 500
+    /// A Condition with its index entries.
+    private typealias Indexed = (found: FoundRecord, entries: [SearchEntry])
+
+    /// What Conditions with the same diagnosis have in common in the index.
+    private struct Wording: Hashable {
+        let entries: [SearchEntry]
+        /// A title must come from a record that the caller may read.
+        let isReadable: Bool
+    }
 
     private let book: CashBook
     private let month: String
@@ -16,10 +23,13 @@ struct MonthlyReport {
     private var days: [(day: String, takings: [Takings], state: String)] = []
     private var visits: [String: Count] = [:]
     private var diagnoses: [String: Count] = [:]
+    /// The one Condition that was opened for each wording.
+    private var examples: [Wording: CareRecord] = [:]
     private var withheld = 0
     private var warnings: [String] = []
 
     private var care: CareReader { book.care }
+    private var index: RecordIndex { care.records.index }
 
     init(_ book: CashBook) async throws {
         try book.parameters.requireOnly(["month"])
@@ -53,66 +63,113 @@ struct MonthlyReport {
         let clauses =
             [near, since].map { IndexClause.date(parameter: "date", anyOf: [$0]) }
             + IndexClause.counted("Encounter")
-        let all = try await care.unaudited("Encounter", clauses)
-        let recorded = try conditions(in: all.map(\.stored.row))
+        var all = [FoundRecord]()
+        for visit in try index.ownRecords("Encounter", clauses) {
+            if try await begins(visit, in: span.lowMs...span.highMs) { all.append(visit) }
+        }
+        var kinds = [Identifier: String]()
+        for (code, name) in Visit.classes.shown {
+            let isOfKind = IndexClause.token(parameter: "class", anyOf: [.anySystem(code: code)])
+            for visit in try encounters(matching: clauses + [isOfKind]) { kinds[visit] = name }
+        }
+        let naming = try encounters(matching: clauses + [.missing(parameter: "diagnosis", false)])
+        let recorded = try conditions(in: all.map(\.row))
+        let other = localized("Other visit")
         for visit in all {
-            let start = visit.reading.time.start ?? ""
-            guard (start.contains("T") ? book.day(visit.startMs) : start).hasPrefix(month) else {
-                continue
-            }
-            let kind = Visit.classes.shown.label(of: visit.json["class"]?["code"]?.string)
-            let name = kind ?? localized("Other visit")
+            let name = kinds[visit.row.record] ?? other
             visits[name, default: (name, nil, 0)].count += 1
-            try await countDiagnoses(of: visit, recorded[visit.stored.row.fhirID] ?? [])
+            var stated = recorded[visit.row.fhirID] ?? []
+            if naming.contains(visit.row.record) { stated += try conditions(namedBy: visit.row) }
+            try await count(stated, of: visit)
         }
     }
 
+    private func encounters(matching clauses: [IndexClause]) throws -> Set<Identifier> {
+        var records = Set<Identifier>()
+        try index.scan(IndexQuery(type: "Encounter", clauses: clauses), chains: .whole) {
+            records.insert($0.record)
+        }
+        return records
+    }
+
+    /// Whether a visit is of this month, which is `span` in UTC. A time counts in the clinic's zone
+    /// and a date as it is written, so a visit is opened only where that makes a difference.
+    private func begins(_ found: FoundRecord, in span: ClosedRange<Int64>) async throws -> Bool {
+        let ms = found.data.dataMs
+        let isInZone = book.day(ms).hasPrefix(month)
+        if isInZone == span.contains(ms), ms != span.lowerBound, ms != span.upperBound {
+            return isInZone
+        }
+        guard
+            let visit = try await care.unaudited("Encounter", [.record(anyOf: [found.row.record])])
+                .first
+        else { return false }
+        let start = visit.reading.time.start ?? ""
+        return (start.contains("T") ? book.day(visit.startMs) : start).hasPrefix(month)
+    }
+
     /// The Conditions that were recorded in some visits, by the visit's id.
-    private func conditions(in visits: [VersionRow]) throws -> [String: [FoundRecord]] {
-        let index = care.records.index
-        var conditions = [String: [FoundRecord]]()
-        for start in stride(from: 0, to: visits.count, by: Self.visitsMax) {
-            let targets = visits[start...].prefix(Self.visitsMax).map {
-                ReferenceMatch(type: $0.type, id: $0.fhirID)
-            }
+    private func conditions(in visits: [VersionRow]) throws -> [String: [Indexed]] {
+        var conditions = [String: [Indexed]]()
+        for batch in visits.inBatches {
+            let targets = batch.map { ReferenceMatch(type: $0.type, id: $0.fhirID) }
             let clause = IndexClause.reference(parameter: "encounter", anyOf: targets)
-            for found in try index.ownRecords("Condition", [clause]) {
-                let entries = try index.ask { try $0.entries(found.row.record) }
-                for entry in entries where entry.parameter == "encounter" {
+            for condition in try index.ownRecords("Condition", [clause]).map(indexed) {
+                for entry in condition.entries where entry.parameter == "encounter" {
                     guard case .reference(_, let id) = entry.value else { continue }
-                    conditions[id, default: []].append(found)
+                    conditions[id, default: []].append(condition)
                 }
             }
         }
         return conditions
     }
 
+    private func conditions(namedBy visit: VersionRow) throws -> [Indexed] {
+        let ids = try index.references("diagnosis", of: visit.record)
+            .filter { $0.type == "Condition" }.map { $0.id }
+        return try index.ownRecords("Condition", [.fhirId(anyOf: ids)]).map(indexed)
+    }
+
+    private func indexed(_ found: FoundRecord) throws -> Indexed {
+        (found: found, entries: try index.ask { try $0.entries(found.row.record) })
+    }
+
     /// Each diagnosis counts once in a visit, whether it is new or was on the problem list.
-    private mutating func countDiagnoses(of visit: CareRecord, _ recorded: [FoundRecord])
-        async throws
-    {
-        let named = visit.json.items("diagnosis").compactMap {
-            $0.reference("condition")?.id(ofType: "Condition")
-        }
-        let index = care.records.index
-        let all =
-            try recorded
-            + (named.isEmpty ? [] : index.ownRecords("Condition", [.fhirId(anyOf: named)]))
+    private mutating func count(_ conditions: [Indexed], of visit: FoundRecord) async throws {
         var seen = Set<String>()
-        let subjects = all.isEmpty ? [] : try index.subjects(of: visit.stored.row)
-        for found in all where subjects.contains(found.data.subject) {
-            let condition = try CareRecord(
-                await care.records.open(found.row, for: .decided, isDecided: true))
+        for (found, entries) in conditions {
+            let subject = found.data.subject
+            guard
+                try subject == visit.data.subject || index.subjects(of: visit.row).contains(subject)
+            else { continue }
+            let isReadable = try care.reader.mayRead(found)
+            let condition = try await example(like: found, entries, isReadable: isReadable)
             let code = condition.json.codes("code").first
             let certainty = condition.json["verificationStatus"]?.code ?? "confirmed"
             let key = line(code ?? condition.reading.title.lowercased(), certainty)
             guard condition.reading.mistake == nil, seen.insert(key).inserted else { continue }
-            guard try care.reader.mayRead(found), try care.reader.authorize(.listing, found) else {
+            guard isReadable, try care.reader.authorize(.listing, found) else {
                 withheld += 1
                 continue
             }
             diagnoses[key, default: (condition.reading.diagnosisTitle, code, 0)].count += 1
         }
+    }
+
+    /// A Condition with the same diagnosis and certainty.
+    private mutating func example(
+        like found: FoundRecord, _ entries: [SearchEntry], isReadable: Bool
+    ) async throws -> CareRecord {
+        let names = entries.filter { ["code", "code:text"].contains($0.parameter) }
+        let wording = Wording(
+            entries: names + entries.filter { $0.parameter == "verification-status" },
+            isReadable: isReadable)
+        if let known = examples[wording] { return known }
+        let stored = try await care.records.open(found.row, for: .decided, isDecided: true)
+        let condition = try CareRecord(stored)
+        // An earlier release did not index the text of a code.
+        if !names.isEmpty { examples[wording] = condition }
+        return condition
     }
 
     private static func sorted(_ counts: [String: Count]) -> [Count] {

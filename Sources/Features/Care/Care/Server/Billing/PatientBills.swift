@@ -7,44 +7,65 @@ struct PatientBills: CareHandler {
 
     init(care: CareReader) { self.care = CashDesk(care: care).care }
 
-    /// How many of the newest bills a chart lists until all are asked for.
-    private static let recentMax = 20
-
-    /// Of those that the caller may read, the latest and all unpaid ones, the newest first.
-    private func bills(of subjects: [Identifier], latest limit: Int = PatientBills.recentMax)
-        async throws -> (shown: [Bill], hidden: Int, hasOlder: Bool)
-    {
-        let invoices =
-            try subjects.flatMap { try records.index.records(ofSubject: $0, type: "Invoice") }
-            .compactMap { try records.index.found(record: $0.record) }
-            .filter { $0.data.share == nil }
-        let older = try beyond(limit, of: invoices)
-        let cut = Set(older.map(\.row.record))
-        let issued = try records.index.ownRecords(
-            "Invoice", [.subject(anyOf: subjects), .status(["issued"])])
-        let unpaid = Set(issued.map(\.row.record))
-        // An altered invoice can be unpaid whatever its newest version says.
-        let wanted = invoices.filter {
-            !cut.contains($0.row.record) || unpaid.contains($0.row.record) || $0.row.version > 1
-        }
-        let desk = CashDesk(care: care)
-        let all = try await desk.bills(wanted).filter {
-            $0.isOpen || !cut.contains($0.current.record)
-        }
-        let shown = try all.reversed().filter(desk.mayShow)
-        return (shown, all.count - shown.count, try older.contains(where: reader.mayRead))
+    /// The invoices of some patients that the caller may read.
+    private struct Invoices {
+        /// The unpaid ones and then the others, each with the newest first.
+        var listed: [FoundRecord] = []
+        var unpaid: [Bill] = []
+        var hasHidden = false
     }
 
-    /// What is left after the latest invoices. Hidden ones do not count, so that the length of the
-    /// list does not reveal them.
-    private func beyond(_ limit: Int, of invoices: [FoundRecord]) throws -> [FoundRecord] {
-        guard invoices.count > limit else { return [] }
-        var rest = invoices.sorted { $0.data.dataMs < $1.data.dataMs }
-        var readable = 0
-        while readable < limit, let found = rest.popLast() {
-            if try reader.mayRead(found) { readable += 1 }
+    /// The bills on one page of a chart's list.
+    private static let rowsMax = 20
+
+    private var desk: CashDesk { CashDesk(care: care) }
+
+    /// Opens only those that may be unpaid.
+    private func invoices(of subjects: [Identifier]) async throws -> Invoices {
+        let index = records.index
+        let isIssued: [IndexClause] = [.subject(anyOf: subjects), .status(["issued"])]
+        let issued = Set(try index.ownRecords("Invoice", isIssued).map(\.row.record))
+        let rows = try subjects.flatMap { subject in
+            try index.ask { try $0.records(ofSubject: subject, type: "Invoice") }
         }
-        return rest
+        let scope = reader.scope
+        var invoices = Invoices()
+        var settled = [FoundRecord]()
+        for row in rows {
+            let found = try index.found(row)
+            guard found.data.share == nil else { continue }
+            guard try scope.admits(row) else {
+                if !row.isDeleted { invoices.hasHidden = true }
+                continue
+            }
+            guard try issued.contains(row.record) || mayBeAltered(found.row) else {
+                settled.append(found)
+                continue
+            }
+            guard let bill = try await Bill(found, care) else { continue }
+            if !bill.isOpen {
+                settled.append(found)
+            } else if try desk.mayShow(bill) {
+                invoices.unpaid.append(bill)
+                invoices.listed.append(found)
+            } else {
+                invoices.hasHidden = true
+            }
+        }
+        invoices.listed = [invoices.listed, settled].flatMap { part -> [FoundRecord] in
+            part.sorted { $0.data.dataMs < $1.data.dataMs }.reversed()
+        }
+        return invoices
+    }
+
+    /// An altered invoice can be unpaid whatever its newest version says. `CashBookRule` protects
+    /// one that has a number, until it is deleted.
+    private func mayBeAltered(_ invoice: VersionRow) throws -> Bool {
+        guard invoice.version > 1 else { return false }
+        let isNumbered = IndexClause.token(
+            parameter: "identifier", anyOf: [.system(InvoiceMark.number)])
+        return try !records.index.ask { try $0.holds([isNumbered], for: invoice.record) }
+            || records.index.history(record: invoice.record).contains(where: \.deleted)
     }
 
     private static func balance(_ bills: [Bill]) -> String? {
@@ -56,15 +77,15 @@ struct PatientBills: CareHandler {
         var layout = ChartLayout()
         let isStaff = care.may(CareRoles.reception)
         guard isStaff || care.may([.patient, .guardian]), !patient.isCopy else { return layout }
-        let showsAll = try parameters.value("bills") == "all"
-        let (bills, hidden, hasOlder) = try await bills(
-            of: reader.combined(patient.stored.row.record).subjects,
-            latest: showsAll ? .max : Self.recentMax)
-        guard isStaff || !bills.isEmpty else { return layout }
+        let all = try await invoices(of: reader.combined(patient.stored.row.record).subjects)
+        let (shown, billsPage) = try listPage(of: all.listed, "bills", size: Self.rowsMax)
+        var bills = [Bill]()
+        for found in shown {
+            if let bill = try await Bill(found, care), try desk.mayShow(bill) { bills.append(bill) }
+        }
+        guard isStaff || !all.listed.isEmpty else { return layout }
         let rows = try bills.map { bill -> [Cell] in
-            let items =
-                try CashDesk(care: care).hidesItems(of: bill)
-                ? [] : bill.record.json.items("lineItem")
+            let items = try desk.hidesItems(of: bill) ? [] : bill.record.json.items("lineItem")
             let names = items.compactMap { $0["chargeItemCodeableConcept"]?.concept }
             return [
                 .link(bill.number, isStaff ? bill.path : nil), .text(bill.date),
@@ -75,11 +96,11 @@ struct PatientBills: CareHandler {
                 }
         }
         // A guardian must not learn whether something is hidden.
-        let mayLack = hidden > 0 || caller.holds(.guardian)
+        let mayLack = all.hasHidden || bills.count < shown.count || caller.holds(.guardian)
         layout.tabs = [
             Tab("bills", localized("Bills")) { html in
                 html.paragraph(
-                    Self.balance(bills) ?? localized("Nothing to pay."), style: "lead")
+                    Self.balance(all.unpaid) ?? localized("Nothing to pay."), style: "lead")
                 if mayLack {
                     html.paragraph(
                         localized("Bills that you may not read are not included."), style: "quiet")
@@ -90,10 +111,7 @@ struct PatientBills: CareHandler {
                         localized("Status"), localized("Total"), localized("Paid"),
                         localized("To pay"),
                     ], rows: rows)
-                if hasOlder {
-                    html.buttonRow(
-                        localized("Show all bills"), "/patients/\(patient.id)?bills=all#bills")
-                }
+                html.pager(billsPage, at: "/patients/\(patient.id)")
                 if isStaff {
                     html.buttonRow(localized("Cash invoice"), EntryForm.invoice.path(patient.id))
                 }
@@ -118,7 +136,7 @@ struct PatientBills: CareHandler {
             let open = try records.index.ownRecords(
                 "Invoice", [.subject(anyOf: [subject]), .status(["issued"])])
             guard !open.isEmpty else { continue }
-            let bills = try await bills(of: [subject]).shown
+            let bills = try await invoices(of: [subject]).unpaid
             guard let balance = Self.balance(bills), let record = bills.first?.record else {
                 continue
             }

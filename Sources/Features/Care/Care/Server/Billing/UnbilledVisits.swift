@@ -99,16 +99,26 @@ struct UnbilledVisits: WorklistRule {
 
     /// When a visit's last invoice was issued, apart from cancelled ones.
     func billedMs(_ visit: VersionRow) throws -> Int64? {
-        try invoices(for: visit).map { try createdMs($0.row) }.max()
+        try invoices(for: [visit]).map { try createdMs($0.row) }.max()
     }
 
-    func isBilled(_ visit: VersionRow) throws -> Bool { try !invoices(for: visit).isEmpty }
+    /// The FHIR ids of the visits that have an invoice, of these and perhaps others.
+    func billed(among visits: [VersionRow]) throws -> Set<String> {
+        var ids = Set<String>()
+        for invoice in try invoices(for: visits) {
+            for entry in try index.ask({ try $0.entries(invoice.row.record) })
+            where entry.parameter == "identifier" {
+                if case .token(InvoiceMark.visit?, let id) = entry.value { ids.insert(id) }
+            }
+        }
+        return ids
+    }
 
-    private func invoices(for visit: VersionRow) throws -> [FoundRecord] {
-        let named = TokenMatch.exact(system: InvoiceMark.visit, code: visit.fhirID)
+    private func invoices(for visits: [VersionRow]) throws -> [FoundRecord] {
+        let named = visits.map { TokenMatch.exact(system: InvoiceMark.visit, code: $0.fhirID) }
         return try index.ownRecords(
             "Invoice",
-            [.token(parameter: "identifier", anyOf: [named]), .status(["issued", "balanced"])])
+            [.token(parameter: "identifier", anyOf: named), .status(["issued", "balanced"])])
     }
 
     /// The tests, medicines and procedures that were added to a visit after a time.
@@ -142,6 +152,15 @@ extension RecordIndex {
     func subjects(of row: VersionRow) throws -> [Identifier?] {
         guard let subject = try subject(of: row.record) else { return [nil] }
         return try [subject] + merged(with: subject)
+    }
+}
+
+extension Array {
+    /// Its parts, each short enough for one query to name and for one page to answer.
+    var inBatches: [[Element]] {
+        stride(from: 0, to: count, by: IndexLimits.pageRowsMax).map {
+            Array(self[$0...].prefix(IndexLimits.pageRowsMax))
+        }
     }
 }
 

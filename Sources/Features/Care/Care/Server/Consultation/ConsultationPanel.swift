@@ -203,16 +203,13 @@ struct ConsultationPanel {
             "", action: action + "?patient=\(chart.patient.id)", fields: all,
             button: basket == nil ? localized("Review") : localized("Sign and save"),
             cancel: scope.type == "Patient" ? "/patients/\(chart.patient.id)" : nil)
+        let warning = try closedVisitWarning(for: draft)
         return { html in
             html.sidePanel(title, id: "consultation") { html in
                 html.element("h2", line(title, chart.patient.name))
                 html.paragraph(subtitle, style: "quiet")
                 remote?.writeLink(&html)
-                if let visit = chart.visit, !StatusChange.visit.applies(to: visit) {
-                    html.paragraph(
-                        localized("This draft is of a closed visit. Sign or empty it first."),
-                        style: "alert")
-                }
+                if let warning { html.paragraph(warning, style: "alert") }
                 introduction?(&html)
                 form.write(&html, draft: FormValues(shown), errors: errors) { html, write in
                     html.element("div", [("class", "entries")]) { entries(&$0, draft, write) }
@@ -225,6 +222,15 @@ struct ConsultationPanel {
             html.styleSheet("consultation.css")
             html.script("consultation.js")
         }
+    }
+
+    /// Signing closes a visit, so a second tab finds it closed.
+    private func closedVisitWarning(for draft: FormValues) throws -> String? {
+        guard let visit = chart.visit, !StatusChange.visit.applies(to: visit) else { return nil }
+        guard try Basket.signedCount(of: draft, in: scope, handler.records.index) > 0 else {
+            return localized("This draft is of a closed visit. Sign or empty it first.")
+        }
+        return localized("This draft was already signed, perhaps in another tab. Check the chart.")
     }
 
     private func entries(

@@ -21,9 +21,10 @@ struct VisitPage: CareHandler {
     func layout(for patient: CareRecord) async throws -> ChartLayout {
         var layout = ChartLayout()
         guard care.may(CareRoles.clinicians) else { return layout }
-        let showsAll = try parameters.value("visits") == "all"
-        let visits = try await PatientHistory(of: patient.stored.row.record, reader)
-            .visits(atMost: showsAll ? PatientHistory.recordsMax : Self.visitsMax)
+        let (shown, visitsPage) = try listPage(
+            of: allVisits(of: patient), "visits", size: Self.visitsMax)
+        let visits = try await reader.readable(
+            shown.filter { try reader.authorize(.opening, $0) }.map(\.row))
         let empty = reader.nothing(of: "Encounter")
         let items = try visits.versions.map { try CareRecord($0, for: reader) }.map { visit in
             WorkItem(
@@ -36,20 +37,31 @@ struct VisitPage: CareHandler {
         layout.tabs = [
             Tab("visits", localized("Visits")) { html in
                 html.worklist(items, empty: empty)
-                if !visits.unread.isEmpty {
+                if visits.unread > 0 {
                     html.paragraph(
                         localized("Some records cannot be read at the moment."), style: "alert")
                 }
-                if visits.hasOlder {
-                    html.buttonRow(
-                        localized("Show all visits"), "/patients/\(patient.id)?visits=all#visits")
-                }
+                html.pager(visitsPage, at: "/patients/\(patient.id)")
             }
         ]
         layout.sidePanels = try await [
             ConsultationHandler(care: care).consultationPanel(for: patient)
         ].compactMap(\.self)
         return layout
+    }
+
+    /// Her visits and stays, planned and cancelled ones too, the newest first. None is opened.
+    private func allVisits(of patient: CareRecord) throws -> [FoundRecord] {
+        let person = try reader.combined(patient.stored.row.record)
+        let mistakes = IndexQuery(
+            type: "Encounter",
+            clauses: [.subject(anyOf: person.subjects), .status([RecordStatus.enteredInError])],
+            limit: .max)
+        let withdrawn = Set(try records.index.rows(mistakes, in: .whole).map(\.row.record))
+        let visits = try reader.list("Encounter", of: person).filter {
+            !withdrawn.contains($0.row.record)
+        }
+        return visits.sorted { $0.data.dataMs < $1.data.dataMs }.reversed()
     }
 
     /// GET /care/visits/{id}/summary

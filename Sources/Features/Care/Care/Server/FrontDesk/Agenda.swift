@@ -41,14 +41,25 @@ struct Agenda {
         async throws
     {
         let named = try person.map { [try Self.naming($0, handler)] } ?? []
-        let start = DateMatch(.equal, lowMs: span.lowerBound, highMs: span.upperBound)
         let appointments = try await handler.unaudited(
-            "Appointment",
-            named + [.date(parameter: "date", anyOf: [start]), .status(Self.kept + ["noshow"])])
+            "Appointment", named + Self.isBooked(in: span))
         booked = try Self.slots(appointments.map { ($0, $0.json, $0.clinician) }, handler)
         taken = Dictionary(
             grouping: booked.filter { $0.record.reading.state != "noshow" }, by: \.clinician)
         sessions = try await Self.sessions(in: span, named, handler)
+    }
+
+    /// When a person's appointments within a span begin. None is opened.
+    static func starts(in span: ClosedRange<Int64>, of person: Identifier, _ handler: CareReader)
+        throws -> [Int64]
+    {
+        let clauses = [try naming(person, handler)] + isBooked(in: span)
+        return try handler.records.index.ownRecords("Appointment", clauses).map(\.data.dataMs)
+    }
+
+    private static func isBooked(in span: ClosedRange<Int64>) -> [IndexClause] {
+        let start = DateMatch(.equal, lowMs: span.lowerBound, highMs: span.upperBound)
+        return [.date(parameter: "date", anyOf: [start]), .status(kept + ["noshow"])]
     }
 
     /// The sessions that touch a span of time, the earliest first.

@@ -30,6 +30,9 @@ struct CalendarPage: CareHandler {
         }
     }
 
+    /// The appointments of a week that are shown at once. Each opens two records.
+    private static let weekMax = 150
+
     /// From Sunday.
     static var weekdays: [String] {
         [
@@ -42,7 +45,8 @@ struct CalendarPage: CareHandler {
     func schedulePage() async throws -> Response {
         let today = try await care.today()
         let view = try await requestedView(today: today)
-        let grid = try await grid(view, today: today)
+        let (days, otherDays) = try chooseDays(for: view)
+        let grid = try await grid(view, days: days, today: today)
         let clinicians = try await care.staff.clinicians()
         var title = Self.dayTitle(view.day)
         if let person = view.person {
@@ -71,6 +75,7 @@ struct CalendarPage: CareHandler {
             top?(&html)
             html.section(title, id: "appointments") { html in
                 Self.controls(view, today: today, clinicians, &html)
+                Self.links(to: otherDays, view, &html)
                 guard !grid.isEmpty else {
                     return html.paragraph(
                         localized("No appointments and no free slots. Add sessions to get slots."),
@@ -149,15 +154,45 @@ struct CalendarPage: CareHandler {
         }
     }
 
-    private func grid(_ view: View, today: String) async throws -> TimeGrid {
+    private static func links(to days: [LocalTime], _ view: View, _ html: inout HTML) {
+        guard !days.isEmpty else { return }
+        html.paragraph(
+            localized("This week is too full to show at once. Its other days:"), style: "quiet")
+        html.element("p", [("class", "buttons")]) { html in
+            for day in days { html.link(dayTitle(day), view.path(day.day, week: view.person)) }
+        }
+    }
+
+    /// The days to show, and the others of their week. A week that is too full loses the days
+    /// before the chosen one, and then its last ones.
+    private func chooseDays(for view: View) throws -> (shown: [LocalTime], others: [LocalTime]) {
+        guard let person = view.person else { return ([view.day], []) }
         let monday = view.day.adding(.days(-((view.day.date.weekday + 6) % 7)))
-        let days = view.person == nil ? [view.day] : (0..<7).map { monday.adding(.days($0)) }
-        // What began on the day before may last into this one, and the other way round.
-        let spareMs = Duration.hours(zone.isKnown ? 10 : 24).signedMs
+        let week = (0..<7).map { monday.adding(.days($0)) }
+        let starts = try Agenda.starts(in: span(of: week), of: person, care)
+        var days = week
+        while days.count > 1 {
+            let shown = span(of: days)
+            guard starts.count(where: { shown.contains($0) }) > Self.weekMax else { break }
+            days.remove(at: days[0].ms < view.day.ms ? 0 : days.count - 1)
+        }
+        let kept = days.map(\.ms)
+        return (days, week.filter { !kept.contains($0.ms) })
+    }
+
+    /// The time of consecutive days, in the page's zone or else in UTC.
+    private func span(of days: [LocalTime]) -> ClosedRange<Int64> {
         let offset = zone.isKnown ? zone.local(days[0]).offsetMinutes : 0
         let fromMs = days[0].ms - Duration.minutes(offset).signedMs
-        let untilMs = fromMs + Duration.days(days.count).signedMs
-        let agenda = try await Agenda(fromMs - spareMs...untilMs + spareMs, of: view.person, care)
+        return fromMs...fromMs + Duration.days(days.count).signedMs
+    }
+
+    private func grid(_ view: View, days: [LocalTime], today: String) async throws -> TimeGrid {
+        // What began on the day before may last into this one, and the other way round.
+        let spareMs = Duration.hours(zone.isKnown ? 10 : 24).signedMs
+        let shown = span(of: days)
+        let agenda = try await Agenda(
+            shown.lowerBound - spareMs...shown.upperBound + spareMs, of: view.person, care)
         let slots = agenda.booked + agenda.freeSlots(afterMs: nowMs)
         var columns = [TimeGrid.Column]()
         for day in days {

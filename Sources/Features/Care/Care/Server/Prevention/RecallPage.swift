@@ -11,18 +11,10 @@ struct RecallPage: CareHandler {
         self.care = care
     }
 
-    private struct Line {
-        let match: DiagnosisGroup.Match
-        let cause: CareRecord
-        let patient: VersionRow
-        /// All parts of the name, folded, with the family name first.
-        let name: String
-    }
     private typealias Rows = [DiagnosisGroup.Match: (cells: [[Cell]], page: ListPage)]
 
-    /// Of one page, which is printed and worked through.
-    private static let rowsMax = 500
-    private static let undone = ["cancelled", "not-done", "registered", "planned", "noshow"]
+    /// Of one page, which is printed and worked through. Each row opens two records.
+    private static let rowsMax = 100
 
     /// GET /care/recalls/{id}; a POST removes the list. With `others`, also the patients whose
     /// diagnosis has the words but another code.
@@ -46,8 +38,11 @@ struct RecallPage: CareHandler {
         let code = try value(of: texts[1], after: RecallLists.testSearch)
         let others = code.map { code in Units.equivalents(of: code).filter { $0 != code } } ?? []
         let done = ([texts[1]] + others).joined(separator: ",")
-        let (rows, matched) = try await recalled(
-            texts[0], group, without: RecallLists(care: care).query(done, months: months))
+        let lists = RecallLists(care: care)
+        let recall = try await Recall(
+            with: lists.query(texts[0]), group, without: lists.query(done, months: months), care)
+        let rows = try await pages(of: recall, showsOthers: showsOthers)
+        let findsNobody = recall.findsNobody
         let test = code.flatMap(node.terms.testName) ?? texts[1]
         let wanted = words ?? texts[0]
         return await page(title: list.json["name"]?.string ?? localized("Recall lists")) { html in
@@ -55,7 +50,7 @@ struct RecallPage: CareHandler {
             html.paragraph(
                 localized("Patients to contact, of those whose records you can read: \(count)"),
                 style: "lead")
-            if matched == 0 {
+            if findsNobody {
                 html.paragraph(
                     localized("The first search finds nobody. Check its spelling."), style: "alert")
             } else if words != nil, group == nil {
@@ -116,112 +111,41 @@ struct RecallPage: CareHandler {
         }
     }
 
-    private func recalled(_ wanted: String, _ group: DiagnosisGroup?, without done: SearchQuery)
-        async throws -> (rows: Rows, matched: Int)
-    {
-        let lists = RecallLists(care: care)
-        var candidates = try await reader.list(matching: lists.query(wanted))
-        let worded = Set(candidates.map(\.row.record))
-        var seen = worded
-        for search in group?.searches ?? [] {
-            let query = try lists.query(RecallLists.diagnosisSearch + SearchLinks.encoded(search))
-            candidates += try await reader.list(matching: query).filter {
-                seen.insert($0.row.record).inserted
-            }
-        }
-        let causes = Dictionary(grouping: candidates, by: \.data.subject)
-        let results = Dictionary(
-            grouping: try await reader.list(matching: done), by: \.data.subject)
-        var lines = [Identifier: Line]()
-        for case (let subject?, let found) in causes {
-            guard let row = try records.index.records(ofSubject: subject, type: "Patient").first,
-                let (patient, name) = try await livingPatient(for: row)
-            else { continue }
-            let cause = try await best(of: found) { record in
-                guard let group else { return .coded }
-                return group.match(record.json, hasWords: worded.contains(record.stored.row.record))
-            }
-            guard let cause, cause.match <= lines[patient.record]?.match ?? .other else { continue }
-            let tests = try reader.combined(row.record).subjects.flatMap { results[$0] ?? [] }
-            guard try await best(of: tests, by: { _ in .coded }) == nil else { continue }
-            lines[patient.record] = Line(
-                match: cause.match, cause: cause.record, patient: patient, name: name)
-        }
-        let all = lines.values.sorted {
-            ($0.name, $0.patient.fhirID) < ($1.name, $1.patient.fhirID)
-        }
-        return (try await pages(of: all), causes.count)
-    }
-
-    /// This member's Patient in use for a Patient, with the name to sort by; `nil` if it is hidden
-    /// or deceased. The index tells this, except for a copy or a replaced one.
-    private func livingPatient(for row: VersionRow) async throws -> (VersionRow, String)? {
-        guard let found = try reader.referenced(type: row.type, id: row.fhirID) else { return nil }
-        var patient = row
-        var entries = try records.index.ask { try $0.entries(row.record) }
-        if found.data.share != nil || ReplacedMark.isIn(entries) {
-            guard let named = try await care.resolve(row.reference),
-                let local = try await care.localPatient(for: named)
-            else { return nil }
-            patient = local.stored.row
-            entries = try records.index.ask { try $0.entries(local.stored.row.record) }
-        }
-        guard try !reader.access.isDeceased(patient.record) else { return nil }
-        let parts = ["family", "given", "name"].flatMap { parameter in
-            entries.compactMap { entry -> String? in
-                guard entry.parameter == parameter, case .string(let text) = entry.value else {
-                    return nil
-                }
-                return text
-            }
-        }
-        return (patient, IndexText.fold(parts.joined(separator: " ")))
-    }
-
-    /// The requested page of each table. Only its Patients are opened.
-    private func pages(of lines: [Line]) async throws -> Rows {
+    /// The requested page of each table.
+    private func pages(of recall: Recall, showsOthers: Bool) async throws -> Rows {
         var rows = Rows()
-        for (match, all) in Dictionary(grouping: lines, by: \.match) {
+        for (match, causes) in Dictionary(grouping: recall.causes, by: { $0.value.match }) {
             let name =
                 match == .coded ? "page" : match == .possible ? "page-possible" : "page-others"
-            let (shown, page) = try listPage(of: all, name, size: Self.rowsMax)
+            let (places, page) = try listPage(of: Array(causes.indices), name, size: Self.rowsMax)
             var table = [[Cell]]()
-            for line in shown { table.append(try await cells(of: line)) }
+            if let first = places.first, match != .other || showsOthers {
+                let patients = try recall.first(
+                    first + places.count, of: Set(causes.map { $0.key }))
+                for patient in patients.dropFirst(first) {
+                    guard let cause = recall.causes[patient.record] else { continue }
+                    table.append(try await cells(of: patient, because: cause.found))
+                }
+            }
             rows[match] = (table, page)
         }
         return rows
     }
 
-    private func cells(of line: Line) async throws -> [Cell] {
-        guard let patient = try await care.resolve(line.patient.reference) else {
+    private func cells(of row: VersionRow, because found: FoundRecord) async throws -> [Cell] {
+        guard let patient = try await care.resolve(row.reference),
+            let cause = try await reader.opened(all: [found]).first
+        else {
             let gap = localized("Some records cannot be read at the moment.")
             return [.text(gap), .text(nil), .text(nil), .text(nil)]
         }
-        try reader.noteRecalled(by: line.cause.stored.row)
+        try reader.noteRecalled(by: found.row)
+        let title = try CareRecord(cause).reading.shownTitle
         let phone = patient.json.items("telecom").first { $0["system"]?.string == "phone" }
         return [
-            .link(patient.nameAndBirth, "/patients/\(patient.id)"),
-            .text(line.cause.reading.shownTitle), .text(phone?["value"]?.string),
+            .link(patient.nameAndBirth, "/patients/\(patient.id)"), .text(title),
+            .text(phone?["value"]?.string),
             .link(localized("Book"), EntryForm.appointment.path(patient.id)),
         ]
-    }
-
-    /// The record that matches best, of those that hold.
-    private func best(of found: [FoundRecord], by judge: (CareRecord) -> DiagnosisGroup.Match?)
-        async throws -> (record: CareRecord, match: DiagnosisGroup.Match)?
-    {
-        var best: (record: CareRecord, match: DiagnosisGroup.Match)?
-        try await reader.scan(found) { stored in
-            let record = try CareRecord(stored)
-            if ClinicalState(record.json, nowMs: nowMs).isCurrent,
-                !Self.undone.contains(record.reading.state ?? ""),
-                record.json["dataAbsentReason"] == nil, let match = judge(record),
-                match <= best?.match ?? .other
-            {
-                best = (record, match)
-            }
-            return best?.match != .coded
-        }
-        return best
     }
 }
