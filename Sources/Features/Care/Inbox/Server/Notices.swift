@@ -22,6 +22,8 @@ extension AccessControl {
     /// How many of a patient's audit events are scanned for read notices: more than another member
     /// produces in 30 days.
     private static let lookedMax = 12_000
+    /// Audit events that are read at once, and so the most that are read from before the period.
+    private static let eventsAtOnce = 25
     /// How far back notices go by default.
     private static let noticesMs = Duration.days(30).ms
 
@@ -183,11 +185,14 @@ extension AccessControl {
         var others = [Identifier: Int]()
         var looked = 0
         var before = UInt64?.none
+        var oldestMs = UInt64.zero
+        // A read from before the period may have become visible in it.
+        let delayMs = try longestDelayMs()
         // Page through the log: the patient's own reads, which produce no notice, lie between the
         // others.
         repeat {
             let page = try log.receipts(
-                of: subject, newest: AccessControl.noticesMax, before: before)
+                of: subject, newest: AccessControl.eventsAtOnce, before: before)
             for receipt in page.receipts {
                 guard let notice = try notice(receipt, to: person, isOwn: isOwn, hiding: classes)
                 else { continue }
@@ -203,10 +208,11 @@ extension AccessControl {
                 reads.append(notice)
             }
             looked += page.receipts.count
-            before = page.receipts.last.map { $0.atMs >= sinceMs } == true ? page.nextBefore : nil
-        } while before != nil && reads.count < AccessControl.noticesMax
-            && looked < AccessControl.lookedMax
-        return (reads, hasMore || before != nil)
+            before = page.nextBefore
+            oldestMs = page.receipts.last?.atMs ?? 0
+        } while before != nil && oldestMs + delayMs >= sinceMs
+            && reads.count < AccessControl.noticesMax && looked < AccessControl.lookedMax
+        return (reads, hasMore || before != nil && oldestMs >= sinceMs)
     }
 
     /// Notices of which of a patient's records were written.

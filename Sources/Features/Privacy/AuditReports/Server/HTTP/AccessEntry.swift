@@ -40,7 +40,7 @@ extension AccessEntry {
     /// How many of the newest audit events are summarised.
     private static let eventsSummarised = 1_000
     /// Records of one entry whose types are looked up. Reading more is told as reading "records".
-    private static let typedRecordsMax = 128
+    private static let typedRecordsMax = 32
 
     /// Who else accessed a patient's records, the latest first. The caller must be the patient or
     /// their guardian, and this look is audited.
@@ -90,23 +90,20 @@ extension AccessEntry {
                     try await handlers.name(of: person, isOwn: false)
                     ?? node.access.listings.name(of: person) ?? trace.foreignName(of: receipt)
             }
-            if !group.client.isEmpty {
+            if entries[group] == nil, !group.client.isEmpty {
                 entry.application =
                     try handlers.authenticator.clients().client(group.client)?.name ?? group.client
             }
             entry.kinds.insert(receipt.use)
             entry.reason = entry.reason ?? OpeningReason(receipt)
-            for field in receipt.records where entry.types.count <= AccessEntry.typesMax {
-                guard named[group, default: []].count <= typedRecordsMax else { break }
-                guard let record = Identifier(field),
-                    named[group, default: []].insert(record).inserted
-                else { continue }
-                if let row = try records.index.current(record: record) {
-                    entry.types.insert(row.type)
-                }
+            if named[group, default: []].count <= typedRecordsMax {
+                named[group, default: []].formUnion(receipt.records.compactMap { Identifier($0) })
             }
-            if named[group, default: []].count > typedRecordsMax { entry.types = [] }
             entries[group] = entry
+        }
+        for (group, ids) in named where ids.count <= typedRecordsMax {
+            let types = Set(try ids.compactMap { try records.index.current(record: $0)?.type })
+            entries[group]?.types = Set(types.sorted().prefix(typesMax + 1))
         }
         let hasOlder = found.receipts.count > eventsSummarised
         return (entries.values.sorted { $0.lastMs > $1.lastMs }, hasOlder)
