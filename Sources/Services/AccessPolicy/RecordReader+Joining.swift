@@ -102,10 +102,10 @@ extension AccessControl {
     {
         // What was saved with the entry is a little older than the note of it.
         let fromMs = Int64(clamping: sinceMs) - Duration.seconds(60).signedMs
-        return try records.index.found(ofSubject: subject).contains { found in
+        let recent = try records.index.lastWritten(about: subject, sinceMs: fromMs, limit: .max)
+        return try recent.contains { found in
             let row = found.row
-            guard row.lastUpdatedMs >= fromMs, found.data.share == nil, !row.deleted,
-                SensitivityLabel.isClinical(row.type), row.type != "ServiceRequest"
+            guard !row.deleted, SensitivityLabel.isClinical(row.type), row.type != "ServiceRequest"
             else { return false }
             let entries = try records.index.ask { try $0.entries(row.record) }
             return RoleMark.isWritten(by: person, entries)

@@ -10,13 +10,13 @@ package enum AuditReportsFeature: NodeFeature, NoticeKindProvider, StoreOwner {
         (any StoreOwner.Type).self,
     ]
 
-    package static let stores = [AccessLimits.declaration]
+    package static let stores = [AccessLimits.declaration, ReadReview.declaration]
     package static let noticeKinds: [Notice.Kind] = [.suspension, .wideReading, .recallList]
 
     package static func open(_ context: NodeContext) throws {
         context.services.add(
             try AccessLimits(context), as: (any AccessRuleSource).self, (any ReceiverPolicy).self,
             (any RecordNoticeSource).self, (any ShareSuspender).self)
-        context.services.add(ReadReview(context.access), as: (any BackgroundWorker).self)
+        context.services.add(try ReadReview(context), as: (any BackgroundWorker).self)
     }
 }

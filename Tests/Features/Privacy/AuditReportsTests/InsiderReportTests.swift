@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import AuditReports
+@testable import AuditReports
 import ClientKit
 import Consent
 import Contracts
@@ -73,10 +73,10 @@ import Testing
         }
         let report = try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
         #expect(report.map(\.person) == [nurses[1].person])
-        // The chart stays as it is, but its participant is that nurse no longer.
+        // The chart stays as it is, but names the other nurse. The first was named when she read.
         try await hospital.put("Practitioner", "7", nurses[1].identifier)
         let later = try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
-        #expect(later.map(\.person) == [nurses[0].person])
+        #expect(later.isEmpty)
         try await test.stop()
     }
 
@@ -96,9 +96,9 @@ import Testing
             receipt.kind = "opening"
             receipt.rule = "own-care"
             receipt.records = Array(repeating: Data(), count: records)
-            report.add(receipt) { _, _, _ in false }
+            report.addUnexplained(receipt)
         }
-        #expect(report.suspicions(staff: [:], patients: [:]).isEmpty != isReported)
+        #expect(report.suspicions().isEmpty != isReported)
     }
 
     /// A patient stayed away from one nurse's appointment, and another one took over from a third.
@@ -194,9 +194,9 @@ import Testing
                 receipt.subject = Data(subjects[number / 5].bytes)
                 receipt.kind = kind
                 receipt.rule = rule
-                report.add(receipt) { _, _, _ in false }
+                report.addUnexplained(receipt)
             }
-            return report.suspicions(staff: [:], patients: [:])
+            return report.suspicions()
         }
         func reasons(_ kind: String, _ rule: String, patients: Int) -> Set<[InsiderReport.Reason]> {
             Set(report(kind, rule, patients: patients).map(\.reasons))
@@ -211,7 +211,7 @@ import Testing
         #expect(kept == (0..<20).map { UInt64($0) * 5 })
         #expect(reasons("opening", "own", patients: 30) == [])
         #expect(reasons("erasure", "", patients: 30) == [])
-        for rule in ["emergency", "duty", "order", "consent"] {
+        for rule in ["emergency", "duty", "order"] {
             #expect(reasons("opening", rule, patients: 30) == [])
             #expect(reasons("export", rule, patients: 19) == [])
             #expect(reasons("export", rule, patients: 20) == [[.bulk]])
@@ -233,7 +233,7 @@ import Testing
             receipt.subject = Data(subject.bytes)
             receipt.kind = kind
             receipt.rule = "own-care"
-            report.add(receipt) { _, _, _ in false }
+            report.addUnexplained(receipt)
         }
         let clerk = Identifier(using: &random)
         let target = Identifier(using: &random)
@@ -246,7 +246,7 @@ import Testing
                 for _ in 0..<3 { read("opening", by: reader, of: subject) }
             }
         }
-        let found = report.suspicions(staff: [:], patients: [:])
+        let found = report.suspicions()
         #expect(found.first { $0.person == clerk }?.subject == target)
         #expect(Set(found.prefix(61).map(\.person)) == Set(ward + [clerk]))
     }
@@ -323,7 +323,7 @@ import Testing
         let report = try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
         #expect(ContinuousClock.now - start < .seconds(10))
         #expect(report.map(\.person) == [nurse.person])
-        // The authors of a long chart are remembered, and what is written later still counts.
+        // What is written later still counts.
         let head = #"{"resourceType":"Observation","id":"late","status":"final","#
         let body = head + #""code":{"text":"x"},"subject":{"reference":"Patient/41"}}"#
         _ = try await test.node.records.update(
@@ -346,5 +346,11 @@ import Testing
             type: "Observation", id: "late", body: Array(moved.utf8), test.request())
         #expect(try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000) == report)
         try await test.stop()
+    }
+}
+
+extension InsiderReport {
+    fileprivate mutating func addUnexplained(_ event: WireAccessReceipt) {
+        if let read = count(event) { keep(event, as: read) }
     }
 }

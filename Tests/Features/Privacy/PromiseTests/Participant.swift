@@ -214,7 +214,7 @@ struct Participant: Sendable {
                 "/patients/\($0.ada)/consents", "/api/v1/consents?subject=\($0.ada)",
             ]
         },
-        .init(AuditReportsFeature.self, stores: ["access-limits"]) {
+        .init(AuditReportsFeature.self, stores: ["access-limits", "insider-report"]) {
             $0.paths += [
                 "/patients/\($0.ada)/access", "/patients/\($0.ada)/access/list",
                 "/fhir/AuditEvent?patient=\($0.ada)", "/chart-openings/\($0.ada)",

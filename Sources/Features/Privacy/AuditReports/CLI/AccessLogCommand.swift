@@ -187,7 +187,7 @@ struct AccessReportCommand: RouteCommand {
     }
 
     func call() throws -> PrintedCall {
-        try ReadReport.route.call(query: ["days": "\(days)"]).printing(
+        try ReadReport.route.call(query: ["days": "\(days)", "openings": "\(Int32.max)"]).printing(
             nothing: "no reads to review"
         ) { report in
             report.reads.map(Self.line) + (report.openings ?? []).map(\.line)

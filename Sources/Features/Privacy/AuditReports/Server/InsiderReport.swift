@@ -1,8 +1,15 @@
 package import CairnKit
 
+/// A person's reads about a patient on one day, which care explains either all or not at all.
+struct DailyRead: Hashable, Sendable {
+    let subject, person: Identifier
+    /// Since 1970, in UTC.
+    let day: Int
+}
+
 /// Reads that a privacy officer should review, each with its reasons. It uses no clock and no
-/// store, and its memory grows with readers and patients, not with audit events.
-/// docs/reference/access-rules.md explains the reasons.
+/// store, and a report's work grows with the readers and patients in it, not with audit events.
+/// docs/guides/audit-log.md explains the reasons.
 package struct InsiderReport: Sendable {
     /// A person as the report compares them: staff and patients alike.
     package struct Party: Sendable {
@@ -15,6 +22,16 @@ package struct InsiderReport: Sendable {
         package var isStaff = false
         /// Whether they are a public figure.
         package var isPublic = false
+
+        /// What might make a reader who is not named in this patient's care curious about her.
+        func ties(to reader: Party) -> [Reason] {
+            var reasons: [Reason] = []
+            if isStaff { reasons.append(.coWorker) }
+            if !reader.families.isDisjoint(with: families) { reasons.append(.sameName) }
+            if !reader.addresses.isDisjoint(with: addresses) { reasons.append(.sameAddress) }
+            if isPublic { reasons.append(.publicPerson) }
+            return reasons
+        }
     }
 
     /// Why a read should be looked at.
@@ -56,119 +73,149 @@ package struct InsiderReport: Sendable {
     static let namedMax = 20
     static let receiptsMax = 64
 
-    /// The reads that the access rules in their audit events do not justify.
-    private var reads: [Pair: Reads] = [:]
-    private var opened = Many(least: InsiderReport.bulkMin)
-    private var listed = Many(least: InsiderReport.listedMin)
+    /// The steps of the access decision that always justify a read. A treatment relationship does
+    /// not: a visit that names no participant gives one to all staff.
+    private static let justifying = Set([AccessStep.emergency, .duty, .order].map(\.rawValue))
 
-    package init() {}
+    /// The reads that nothing explains, by patient.
+    private var reads: [Identifier: [DailyRead: Reads]] = [:]
+    /// Up to `bulkMin` patients whom a reader exported, whatever explains that.
+    private var exported: [ReaderDay: FirstEvents] = [:]
+    /// The patients whom a reader has listed so far, while they are fewer than `listedMin`.
+    private var listed: [ReaderDay: FirstEvents] = [:]
+    /// The first patients of those who listed more.
+    private var listedInBulk: [ReaderDay: FirstEvents] = [:]
+    private var newestDay = 0
 
-    /// Adds an audit event. Events must be added in the order of their numbers.
+    // MARK: Adding
+
+    /// Counts a listing or an export towards bulk access. Counting one twice changes nothing.
     ///
-    /// - Parameters:
-    ///   - isOnTeam: whether the reader was on the treating team, if only by being on duty. Unless
-    ///     `isTreated` holds too, the read is reported where the two have a personal tie.
-    ///   - isTreated: whether a person was involved in the patient's care by name on a day, which
-    ///     is counted from 1970.
-    package mutating func add(
-        _ receipt: WireAccessReceipt, isOnTeam: Bool = false,
-        isTreated: (_ subject: Identifier, _ by: Identifier, _ day: UInt64) throws -> Bool
-    ) rethrows {
-        guard let (pair, kind, day) = InsiderReport.read(in: receipt) else { return }
-        guard kind != .listing else {
-            return listed.add(pair, receipt.number, on: day)
-        }
-        var isExplained = InsiderReport.explaining.contains(receipt.rule)
-        if !isExplained {
-            var read = reads[pair] ?? Reads()
-            if read.day != day {
-                read.isTreated = try isTreated(pair.subject, pair.person, day)
-                read.day = day
-            }
-            isExplained = read.isTreated
-            if !isExplained {
-                read.add(receipt, isExport: kind == .export)
-                read.isOfStranger = read.isOfStranger || !isOnTeam
-            }
-            reads[pair] = read
-        }
-        if !(isExplained || isOnTeam) || kind == .export {
-            opened.add(pair, receipt.number, on: day)
-        }
-    }
-
-    /// Adds an event that `BulkListings` has found.
-    mutating func add(bulkListing receipt: WireAccessReceipt) {
-        guard let pair = Pair(receipt) else { return }
-        listed.found[pair, default: []].insert(receipt.number)
-    }
-
-    /// Whether an opening or export may count in some report. One under a consent may, because the
-    /// consent can end.
-    static func mayReport(
-        _ receipt: WireAccessReceipt,
-        isTreated: (_ subject: Identifier, _ by: Identifier, _ day: UInt64) throws -> Bool
-    ) rethrows -> Bool {
-        guard let (pair, kind, day) = read(in: receipt), kind != .listing else { return false }
-        if kind == .export { return true }
-        if explaining.contains(receipt.rule), receipt.rule != AccessStep.consent.rawValue {
-            return false
-        }
-        return try !isTreated(pair.subject, pair.person, day)
-    }
-
-    /// `nil` unless somebody saw records of another person.
-    fileprivate static func read(in receipt: WireAccessReceipt)
-        -> (pair: Pair, kind: AccessNote.Kind, day: UInt64)?
-    {
-        guard let pair = Pair(receipt), let kind = AccessNote.Kind(rawValue: receipt.kind),
-            ![.refusal, .erasure].contains(kind), receipt.rule != AccessStep.own.rawValue
+    /// - Parameter isBulk: it is one of an earlier report's `bulkListings`.
+    /// - Returns: the read, if somebody saw another person's records and that needs an explanation.
+    mutating func count(_ event: WireAccessReceipt, isBulk: Bool = false) -> DailyRead? {
+        guard let person = Identifier(event.person), let subject = Identifier(event.subject),
+            let kind = AccessNote.Kind(rawValue: event.kind), kind != .refusal, kind != .erasure,
+            event.rule != AccessStep.own.rawValue
         else { return nil }
-        return (pair, kind, UInt64(CivilDate.dayNumber(ms: receipt.atMs)))
+        let key = ReaderDay(person: person, day: CivilDate.dayNumber(ms: event.atMs))
+        if isBulk {
+            listedInBulk[key, default: [:]][subject] = event.number
+        } else if kind == .listing {
+            countListing(of: subject, key, number: event.number)
+        } else if kind == .export, exported[key]?[subject] == nil,
+            exported[key, default: [:]].count < InsiderReport.bulkMin
+        {
+            exported[key, default: [:]][subject] = event.number
+        }
+        guard kind != .listing, !InsiderReport.justifying.contains(event.rule) else { return nil }
+        return DailyRead(subject: subject, person: person, day: key.day)
     }
 
-    /// Each reader and patient with reads that have no known justification.
-    package var unexplained: [(person: Identifier, subject: Identifier)] {
-        reads.filter { $0.value.count > 0 }.map { ($0.key.person, $0.key.subject) }
+    private mutating func countListing(of subject: Identifier, _ key: ReaderDay, number: UInt64) {
+        if key.day > newestDay {
+            newestDay = key.day
+            // Around midnight, the events of two days alternate.
+            listed = listed.filter { $0.key.day + 1 >= key.day }
+        }
+        guard listedInBulk[key] == nil, listed[key]?[subject] == nil else { return }
+        listed[key, default: [:]][subject] = number
+        guard listed[key]?.count == InsiderReport.listedMin else { return }
+        listedInBulk[key] = listed.removeValue(forKey: key).map(InsiderReport.first)
     }
 
-    /// Removes the reads of a person who was involved in the patient's care after all. If they
-    /// exported anything, the patient still counts towards bulk access.
-    package mutating func explain(_ person: Identifier, _ subject: Identifier) {
-        let pair = Pair(person: person, subject: subject)
-        let read = reads.removeValue(forKey: pair)
-        if read?.isTaken == false { opened.found[pair] = nil }
+    /// Keeps an event that nothing explains. Those of one read must come in the order of their
+    /// numbers, and each only once.
+    ///
+    /// - Parameter isOnTeam: whether the reader was on the treating team, if only by being on duty.
+    ///   Such a read is reported only where the two have a personal tie.
+    mutating func keep(
+        _ event: WireAccessReceipt, as read: DailyRead, isOnTeam: Bool = false, ties: [Reason] = []
+    ) {
+        reads[read.subject, default: [:]][read, default: Reads()]
+            .add(event, isOnTeam: isOnTeam, ties: ties)
     }
+
+    // MARK: Revising
+
+    /// The ties of a kept read; `nil` if it is not kept.
+    func ties(of read: DailyRead) -> [Reason]? { reads[read.subject]?[read]?.ties }
+
+    /// The kept reads about a patient.
+    func unexplained(about subject: Identifier) -> [DailyRead] {
+        Array(reads[subject, default: [:]].keys)
+    }
+
+    /// The kept reads of some people.
+    func unexplained(by people: Set<Identifier>) -> [DailyRead] {
+        reads.values.flatMap { $0.keys }.filter { people.contains($0.person) }
+    }
+
+    /// Gives a kept read its present ties, or removes it.
+    ///
+    /// - Parameter ties: `nil` if the read is explained after all.
+    mutating func revise(_ read: DailyRead, ties: [Reason]?) {
+        guard let known = reads[read.subject]?[read] else { return }
+        if let ties, known.isOfStranger || !ties.isEmpty {
+            reads[read.subject]?[read]?.ties = ties
+        } else {
+            reads[read.subject]?[read] = nil
+            if reads[read.subject]?.isEmpty == true { reads[read.subject] = nil }
+        }
+    }
+
+    mutating func forget(before day: Int) {
+        for read in reads.values.flatMap({ $0.keys }) where read.day < day {
+            revise(read, ties: nil)
+        }
+        exported = exported.filter { $0.key.day >= day }
+        listed = listed.filter { $0.key.day >= day }
+        listedInBulk = listedInBulk.filter { $0.key.day >= day }
+    }
+
+    // MARK: Reporting
+
+    /// The numbers of the events from which it can be made again, with `bulkListings`.
+    var events: [UInt64] {
+        var numbers = [UInt64]()
+        for (_, read) in reads.values.joined() { numbers += read.numbers }
+        for first in exported.values { numbers += first.values }
+        for first in listed.values { numbers += first.values }
+        return numbers
+    }
+
+    /// The numbers of the events that stand for a reader's many listings of a day.
+    var bulkListings: [UInt64] { listedInBulk.values.flatMap { $0.values } }
 
     /// The reads to review, those with the most reasons first. They are selected per reader, so
     /// that one reader's many reads cannot hide another's.
     ///
-    /// - Parameters:
-    ///   - staff: the readers, as far as anything is known of them.
-    ///   - patients: the patients, by subject id.
-    package func suspicions(
-        staff: [Identifier: Party], patients: [Identifier: Party]
-    ) -> [Suspicion] {
-        let bulk = opened.found.merging(listed.found) { $0.union($1) }
+    /// - Parameter sinceMs: a read that went on until then counts with its whole day.
+    func suspicions(sinceMs: UInt64 = 0) -> [Suspicion] {
+        let bulk = bulkAccesses(fromDay: CivilDate.dayNumber(ms: sinceMs))
+        var totals: [Pair: Reads] = bulk.mapValues { _ in Reads() }
+        for (key, read) in reads.values.joined() where read.lastMs >= sinceMs {
+            totals[Pair(person: key.person, subject: key.subject), default: Reads()].merge(read)
+        }
+        var strangers: [Identifier: Int] = [:]
+        for (pair, read) in totals where read.isOfStranger {
+            strangers[pair.person, default: 0] += 1
+        }
         var found: [Identifier: [Suspicion]] = [:]
-        let strangers = Dictionary(
-            reads.filter(\.value.isOfStranger).map { ($0.key.person, 1) }, uniquingKeysWith: +)
-        for pair in Set(reads.keys).union(bulk.keys) {
-            let patient = patients[pair.subject]
-            guard patient?.person != pair.person else { continue }
-            let read = reads[pair] ?? Reads()
+        for (pair, read) in totals {
             var reasons: [Reason] = read.isOfStranger ? [.noRelationship] : []
-            if read.count > 0 { reasons += InsiderReport.ties(staff[pair.person], patient) }
+            reasons += read.ties
             let isGlance =
                 !read.isTaken && max(read.count, read.records) <= InsiderReport.glancesMax
                 && InsiderReport.inexcusable.isDisjoint(with: reasons)
             let many = bulk[pair] ?? []
             guard !isGlance && !reasons.isEmpty || !many.isEmpty else { continue }
             if !many.isEmpty { reasons.append(.bulk) }
+            let first = read.numbers.sorted().prefix(InsiderReport.receiptsMax)
             found[pair.person, default: []].append(
                 Suspicion(
                     person: pair.person, subject: pair.subject, reasons: reasons,
-                    receipts: many.union(read.receipts).sorted(), records: read.records,
+                    receipts: many.union(first).sorted(), records: read.records,
                     patients: strangers[pair.person, default: 0]))
         }
         let named = found.values.flatMap {
@@ -190,64 +237,39 @@ package struct InsiderReport: Sendable {
             : left.weight > right.weight
     }
 
-    /// The steps of the access decision that justify a read by themselves. A treatment relationship
-    /// does not: a visit that names no participant gives one to all staff.
-    private static let explaining = Set(
-        [AccessStep.emergency, .duty, .order, .consent].map(\.rawValue))
-
-    /// What might make a reader who is not named in a patient's care curious about her.
-    private static func ties(_ reader: Party?, _ patient: Party?) -> [Reason] {
-        guard let patient else { return [] }
-        var reasons: [Reason] = []
-        if patient.isStaff { reasons.append(.coWorker) }
-        if let reader {
-            if !reader.families.isDisjoint(with: patient.families) { reasons.append(.sameName) }
-            if !reader.addresses.isDisjoint(with: patient.addresses) {
-                reasons.append(.sameAddress)
+    /// The first patients of each day on which a reader saw many, with their audit events.
+    private func bulkAccesses(fromDay day: Int) -> [Pair: Set<UInt64>] {
+        var opened = exported
+        for (key, read) in reads.values.joined() where key.day >= day && read.isOfStranger {
+            guard let number = read.numbers.first else { continue }
+            let reader = ReaderDay(person: key.person, day: key.day)
+            let earliest = min(number, opened[reader]?[key.subject] ?? number)
+            opened[reader, default: [:]][key.subject] = earliest
+        }
+        opened = opened.filter { $0.value.count >= InsiderReport.bulkMin }
+        var bulk: [Pair: Set<UInt64>] = [:]
+        for (key, patients) in [opened, listedInBulk].joined() where key.day >= day {
+            for (subject, number) in InsiderReport.first(patients) {
+                bulk[Pair(person: key.person, subject: subject), default: []].insert(number)
             }
         }
-        if patient.isPublic { reasons.append(.publicPerson) }
-        return reasons
+        return bulk
+    }
+
+    /// As many as are reported.
+    private static func first(_ patients: FirstEvents) -> FirstEvents {
+        let last = patients.values.sorted().prefix(namedMax).last ?? 0
+        return patients.filter { $0.value <= last }
     }
 }
 
-/// Finds the events by which somebody listed many patients in a day. Listings are too many to look
-/// at twice. It outlives erasures, so it keeps no patient's id.
-struct BulkListings: Sendable {
-    /// By day since 1970, reader and the hash of a patient's id: the number of the first event.
-    private var counted: [UInt64: [Identifier: [Int: UInt64]]] = [:]
-    /// By day, the numbers of the events to report.
-    private var found: [UInt64: [UInt64]] = [:]
+/// By patient, the number of the first audit event.
+private typealias FirstEvents = [Identifier: UInt64]
 
-    init() {}
-
-    /// Ignores events that are no listings.
-    mutating func add(_ receipt: WireAccessReceipt) {
-        guard let (pair, kind, day) = InsiderReport.read(in: receipt), kind == .listing else {
-            return
-        }
-        if counted[day] == nil {
-            // Around midnight, the events of two days alternate.
-            counted = counted.filter { $0.key + 1 >= day }
-        }
-        let patient = pair.subject.hashValue
-        let count = counted[day]?[pair.person]?.count ?? 0
-        guard count < InsiderReport.listedMin, counted[day]?[pair.person]?[patient] == nil else {
-            return
-        }
-        counted[day, default: [:]][pair.person, default: [:]][patient] = receipt.number
-        guard count + 1 == InsiderReport.listedMin, let events = counted[day]?[pair.person] else {
-            return
-        }
-        found[day, default: []] += events.values.sorted().prefix(InsiderReport.namedMax)
-    }
-
-    /// The numbers of the events that were found from a day on, in ascending order.
-    func events(fromDay first: UInt64) -> [UInt64] {
-        found.filter { $0.key >= first }.flatMap(\.value).sorted()
-    }
-
-    mutating func forget(before day: UInt64) { found = found.filter { $0.key >= day } }
+private struct ReaderDay: Hashable {
+    let person: Identifier
+    /// Since 1970, in UTC.
+    let day: Int
 }
 
 private struct Pair: Hashable {
@@ -255,60 +277,8 @@ private struct Pair: Hashable {
     let subject: Identifier
 }
 
-extension Pair {
-    /// `nil` if the audit event has no person or no patient.
-    init?(_ receipt: WireAccessReceipt) {
-        guard let person = Identifier(receipt.person), let subject = Identifier(receipt.subject)
-        else { return nil }
-        self.init(person: person, subject: subject)
-    }
-}
-
-/// Finds readers who accessed many patients in one day. It tracks one day at a time per reader.
-private struct Many {
-    /// How many patients in one day count as bulk access.
-    let least: Int
-    private var days: [Identifier: Day] = [:]
-    /// The reader and patient pairs that were part of a bulk access, with their audit events.
-    var found: [Pair: Set<UInt64>] = [:]
-
-    init(least: Int) { self.least = least }
-
-    mutating func add(_ pair: Pair, _ receipt: UInt64, on number: UInt64) {
-        let isMany = days[pair.person, default: Day()].add(
-            pair.subject, receipt, on: number, atMost: least)
-        guard isMany, let day = days[pair.person] else { return }
-        // Keep only as many as are reported: the hundreds that everybody lists each day would fill
-        // the memory.
-        let first = day.patients.sorted { $0.value < $1.value }.prefix(InsiderReport.namedMax)
-        for (subject, receipt) in first {
-            found[Pair(person: pair.person, subject: subject), default: []].insert(receipt)
-        }
-    }
-}
-
-private struct Day {
-    /// Days since 1970.
-    var number: UInt64 = 0
-    /// The patients accessed that day, each with the number of the first audit event.
-    var patients: [Identifier: UInt64] = [:]
-
-    /// Adds a patient, and returns whether this brought the day's count up to `most`.
-    mutating func add(
-        _ patient: Identifier, _ receipt: UInt64, on number: UInt64, atMost most: Int
-    ) -> Bool {
-        if self.number != number { self = Day(number: number) }
-        guard patients.count < most, patients[patient] == nil else { return false }
-        patients[patient] = receipt
-        return patients.count == most
-    }
-}
-
 /// One person's reads about one patient that have no known justification.
 private struct Reads {
-    /// The last day that was checked, and whether the reader treated the patient on that day.
-    var day: UInt64?
-    var isTreated = false
     /// The number of requests.
     var count = 0
     /// The number of records that they showed.
@@ -317,13 +287,15 @@ private struct Reads {
     var isOfStranger = false
     /// Whether one of the requests was an export.
     var isTaken = false
-    /// The numbers of the first audit events.
-    var receipts: [UInt64] = []
+    var ties: [InsiderReport.Reason] = []
+    /// The numbers of the audit events.
+    var numbers: [UInt64] = []
+    /// The time of the last request.
+    var lastMs: UInt64 = 0
     /// The number of the audit event that may continue the last request, since one event holds only
     /// a limited number of records.
     private var next: UInt64?
-    /// The time and the grounds of the last request, which leaves one audit event for each ground.
-    private var atMs: UInt64 = 0
+    /// The grounds of the last request, which leaves one audit event for each.
     private var grounds: Set<Ground> = []
 
     private struct Ground: Hashable {
@@ -333,19 +305,35 @@ private struct Reads {
         let custodian: Identifier?
     }
 
-    mutating func add(_ receipt: WireAccessReceipt, isExport: Bool) {
+    init() {}
+
+    mutating func add(_ receipt: WireAccessReceipt, isOnTeam: Bool, ties: [InsiderReport.Reason]) {
         let ground = Ground(
             kind: receipt.kind, rule: receipt.rule, basis: Digest(receipt.basis),
             custodian: Identifier(receipt.custodian))
-        let isOfLast = receipt.atMs == atMs && grounds.insert(ground).inserted && count > 0
+        let isOfLast = receipt.atMs == lastMs && grounds.insert(ground).inserted && count > 0
         if receipt.number != next, !isOfLast {
             count += 1
-            atMs = receipt.atMs
+            lastMs = receipt.atMs
             grounds = [ground]
         }
         next = receipt.records.count < AccessNote.recordsMax ? nil : receipt.number + 1
         records += receipt.records.count
-        if isExport { isTaken = true }
-        if receipts.count < InsiderReport.receiptsMax { receipts.append(receipt.number) }
+        if !isOnTeam { isOfStranger = true }
+        if receipt.kind == AccessNote.Kind.export.rawValue { isTaken = true }
+        self.ties = ties
+        numbers.append(receipt.number)
+    }
+
+    /// Adds another day's, with only as many of its events as a report names.
+    mutating func merge(_ other: Reads) {
+        count += other.count
+        records += other.records
+        isOfStranger = isOfStranger || other.isOfStranger
+        isTaken = isTaken || other.isTaken
+        numbers += other.numbers.prefix(InsiderReport.receiptsMax)
+        guard other.lastMs >= lastMs else { return }
+        lastMs = other.lastMs
+        ties = other.ties
     }
 }

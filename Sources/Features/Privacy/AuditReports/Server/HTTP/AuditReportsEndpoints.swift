@@ -21,7 +21,7 @@ extension AuditReportsFeature: EndpointProvider {
             ReadReport.route, name: "accessReport", permission: .roles(Permissions.tracers),
             traits: [.onRecords, .actingOfficer],
             summary: "Suspicious reads for review, with the reasons (docs/guides/audit-log.md).",
-            query: [days]
+            query: [days, openings]
         ) { try await AccessLogHandler($0).accessReport() },
         Endpoint(
             .get, "/access-report", name: "insiderPage", permission: .roles(Permissions.tracers),
@@ -49,6 +49,9 @@ extension AuditReportsFeature: EndpointProvider {
     private static let days = APIOperation.Parameter(
         name: "days", summary: "The number of days to cover; 7 by default.",
         schema: APISchema.number(1, 31))
+    private static let openings = APIOperation.Parameter(
+        name: "openings", summary: "How many of the newest chart openings to list; 50 by default.",
+        schema: APISchema.number(0, Int(Int32.max)))
 
     private static let eventFilters: [APIOperation.Parameter] = [
         .init(name: "patient", summary: "The patient's id.", schema: APISchema.string),

@@ -6,8 +6,7 @@ extension AuditReportsFeature: PageContributor {
             ? [PageLink("Insider report", "/access-report", .privacy)] : []
     }
 
-    /// The report reads days of the audit log and is audited itself, so the home page only links
-    /// to it.
+    /// The report is audited itself, so the home page only links to it.
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
         async throws -> PageSection?
     {
@@ -38,35 +37,27 @@ extension AuditReportsFeature: PageContributor {
 }
 
 extension AccessLogHandler {
-    /// Entries of the page, those with the most reasons first. Each opens a Patient for its name.
-    private static let suspicionsShown = 200
-    /// The newest openings; the command line lists them all.
-    private static let openingsShown = 1_000
-
     /// GET /access-report: the insider report in sentences.
     func insiderPage() async throws -> Response {
+        try parameters.requireOnly(["days", "page-reads", "page-openings", "page-logins"])
         let days = try reportedDays()
-        let now = clock()
-        let findings = try await node.findings(sinceMs: now - min(now, Duration.days(days).ms))
-        let found = findings.reads
-        let failures = try await failedLogIns(in: findings).map { WorkItem($0.line, path: nil) }
-        let newest = try await openings(in: findings, atMost: Self.openingsShown)
-        let opened = newest.map { opening in
+        let sinceMs = start(ofLast: days)
+        let findings = try await node.findings()
+        let found = try listPage(of: findings.reads.suspicions(sinceMs: sinceMs), "page-reads")
+        let newest = try listPage(of: findings.openings(sinceMs: sinceMs), "page-openings")
+        let logIns = try listPage(of: findings.failedLogIns(sinceMs: sinceMs), "page-logins")
+        let reads = try await named(reads: found.rows)
+        let opened = try await named(openings: newest.rows).map { opening in
             let id = opening.patient?.split(separator: "/").last
             return WorkItem(opening.line, path: id.map { "/patients/\($0)/access" })
         }
-        var reads: [(suspicion: InsiderReport.Suspicion, patient: VersionRow)] = []
-        for read in found.prefix(Self.suspicionsShown) {
-            let rows = try records.index.records(ofSubject: read.subject, type: "Patient")
-            if let row = rows.first(where: { !$0.deleted }) { reads.append((read, row)) }
-        }
-        let names = try await names(of: reads.map(\.suspicion.person))
-        let patients = try await handlers.tracedPatients(reads.map(\.patient), call)
+        let failures = try await named(failures: logIns.rows).map { WorkItem($0.line, path: nil) }
+        let path = "/access-report?days=\(days)"
         return await page(title: "Insider report") { html in
             let period = days == 1 ? "the last day" : "the last \(days) days"
             html.element(
                 "p", [("class", "lead")],
-                found.isEmpty
+                reads.isEmpty
                     ? "No read in \(period) needs a closer look."
                     : "These reads in \(period) need a closer look. They do not prove misuse.")
             html.element("p", [("class", "buttons")]) { html in
@@ -75,37 +66,32 @@ extension AccessLogHandler {
                         label, "/access-report?days=\(count)", isPrimary: count == days)
                 }
             }
-            for (read, patient) in zip(reads.map(\.suspicion), patients) {
-                let reader = names[read.person] ?? "Person \(read.person.description.prefix(8))"
-                html.element("div", [("class", "part")]) { html in
-                    html.element("strong", "\(reader) read records of \(patient.name).")
-                    html.element("p", read.reasons.map(\.sentence).joined(separator: " "))
-                    if read.records > 0 { html.paragraph(read.extent, style: "quiet") }
-                    html.element("p") { $0.linkButton("Open the access log", patient.path) }
-                }
-            }
-            if found.count > Self.suspicionsShown {
-                html.paragraph(
-                    "\(found.count - Self.suspicionsShown) more are not shown. Choose a "
-                        + "shorter period.", style: "quiet")
-            }
+            for (suspicion, read) in zip(found.rows, reads) { suspicion.write(read, to: &html) }
+            html.pager(found.page, at: path)
             html.section(
                 "Charts opened with a reason", id: "openings", listing: opened, empty: "None.")
-            if findings.openings.count > opened.count {
-                html.paragraph(
-                    "\(findings.openings.count - opened.count) earlier ones are not shown. "
-                        + "The command cairn access-log report lists them all.", style: "quiet")
-            }
+            html.pager(newest.page, at: path)
             html.section("Failed logins", id: "failed-logins", listing: failures, empty: "None.")
-            if findings.failedLogIns.count > failures.count {
-                html.paragraph("Less frequent ones are not shown.", style: "quiet")
-            }
+            html.pager(logIns.page, at: path)
         }
     }
 }
 
 extension InsiderReport.Suspicion {
-    fileprivate var extent: String {
+    fileprivate func write(_ named: ReadReport.Read, to html: inout HTML) {
+        let reader = named.personName ?? "Person \(named.person.prefix(8))"
+        let id = named.patient?.split(separator: "/").last
+        let patient = named.patientName ?? id.map { "Patient \($0)" } ?? "an erased chart"
+        html.element("div", [("class", "part")]) { html in
+            html.element("strong", "\(reader) read records of \(patient).")
+            html.element("p", reasons.map(\.sentence).joined(separator: " "))
+            if records > 0 { html.paragraph(extent, style: "quiet") }
+            guard let id else { return }
+            html.element("p") { $0.linkButton("Open the access log", "/patients/\(id)/access") }
+        }
+    }
+
+    private var extent: String {
         let own = "\(Counted.text(records, "record"))."
         guard patients > 0 else { return own }
         return "\(own) This reader opened records of "

@@ -49,8 +49,8 @@ struct ReadReport: Codable {
     let reads: [Read]
     let openings: [Opening]?
     let failedLogIns: [FailedLogIns]?
-    /// How many more entries there are than are listed. Openings are all listed.
-    let omittedReads, omittedFailedLogIns: Int?
+    /// How many more entries there are than are listed.
+    let omittedReads, omittedOpenings, omittedFailedLogIns: Int?
 
     /// What a reader must know about the entries that are left out.
     var omissions: [String] {
@@ -67,50 +67,64 @@ extension AccessLogHandler {
 
     /// How far back a report is asked to go.
     func reportedDays() throws -> UInt64 {
-        let parameters = try parameters
-        try parameters.requireOnly(["days"])
-        guard let text = parameters.value("days") else { return ReadReview.daysUsual }
+        guard let text = try parameters.value("days") else { return ReadReview.daysUsual }
         guard let days = UInt64(text), ReadReview.days.contains(days) else {
             throw NodeError(.badRequest, "days must be a number from 1 to 31")
         }
         return days
     }
 
-    /// GET /api/v1/access/report: whoever sees it leaves a receipt for each patient in it.
-    func accessReport() async throws -> ReadReport {
-        let days = try reportedDays()
+    /// The beginning of a period, in ms since 1970.
+    func start(ofLast days: UInt64) -> UInt64 {
         let now = clock()
-        let backMs = Duration.days(days).ms
-        let findings = try await node.findings(sinceMs: now - min(now, backMs))
-        let found = findings.reads.prefix(Self.reportedMax)
-        let patients = try await patientNames(of: found.map(\.subject))
-        let names = try await names(of: found.map(\.person))
-        let failures = try await failedLogIns(in: findings)
-        return ReadReport(
-            reads: try found.map { read in
-                ReadReport.Read(
-                    person: "\(read.person)", personName: names[read.person],
-                    patient: try node.reference(ofSubject: read.subject),
-                    patientName: patients[read.subject], reasons: read.reasons.map(\.rawValue),
-                    receipts: read.receipts, records: read.records, patients: read.patients)
-            }, openings: try await openings(in: findings), failedLogIns: failures,
-            omittedReads: findings.reads.count - found.count,
-            omittedFailedLogIns: findings.failedLogIns.count - failures.count)
+        return now - min(now, Duration.days(days).ms)
     }
 
-    /// The newest first. Whoever sees them leaves an audit event for each patient.
-    func openings(in findings: AuditFindings, atMost limit: Int = .max) async throws
-        -> [ReadReport.Opening]
-    {
-        let all = findings.openings.sorted { $0.value > $1.value }.prefix(limit)
-        guard !all.isEmpty else { return [] }
-        let patients = try await patientNames(of: all.map(\.key.subject))
-        let names = try await names(of: all.map(\.key.person))
-        return try all.map { opening, lastMs in
+    /// GET /api/v1/access/report: whoever sees it leaves a receipt for each patient in it.
+    func accessReport() async throws -> ReadReport {
+        let parameters = try parameters
+        try parameters.requireOnly(["days", "openings"])
+        guard let openingsMax = Int(parameters.value("openings") ?? "\(ListPage.rowsMax)"),
+            openingsMax >= 0
+        else { throw NodeError(.badRequest, "openings must be a whole number from 0") }
+        let sinceMs = start(ofLast: try reportedDays())
+        let findings = try await node.findings()
+        let allReads = findings.reads.suspicions(sinceMs: sinceMs)
+        let allOpenings = findings.openings(sinceMs: sinceMs)
+        let allFailures = findings.failedLogIns(sinceMs: sinceMs)
+        let reads = try await named(reads: Array(allReads.prefix(Self.reportedMax)))
+        let openings = try await named(openings: Array(allOpenings.prefix(openingsMax)))
+        let failures = try await named(failures: Array(allFailures.prefix(Self.reportedMax)))
+        return ReadReport(
+            reads: reads, openings: openings, failedLogIns: failures,
+            omittedReads: allReads.count - reads.count,
+            omittedOpenings: allOpenings.count - openings.count,
+            omittedFailedLogIns: allFailures.count - failures.count)
+    }
+
+    /// Whoever sees them leaves an audit event for each patient.
+    func named(reads: [InsiderReport.Suspicion]) async throws -> [ReadReport.Read] {
+        let patients = try await patientNames(of: reads.map(\.subject))
+        let names = try await names(of: reads.map(\.person))
+        return try reads.map { read in
+            ReadReport.Read(
+                person: "\(read.person)", personName: names[read.person],
+                patient: try node.reference(ofSubject: read.subject),
+                patientName: patients[read.subject], reasons: read.reasons.map(\.rawValue),
+                receipts: read.receipts, records: read.records, patients: read.patients)
+        }
+    }
+
+    /// Whoever sees them leaves an audit event for each patient.
+    func named(openings: [AuditFindings.Opening]) async throws -> [ReadReport.Opening] {
+        let patients = try await patientNames(of: openings.map(\.subject))
+        let names = try await names(of: openings.map(\.person))
+        return try openings.map { opening in
             ReadReport.Opening(
                 person: "\(opening.person)", personName: names[opening.person],
                 patient: try node.reference(ofSubject: opening.subject),
-                patientName: patients[opening.subject], reason: opening.reason, lastMs: lastMs)
+                patientName: patients[opening.subject], reason: opening.reason,
+                lastMs: opening.lastMs)
         }
     }
 
@@ -134,12 +148,11 @@ extension AccessLogHandler {
         return Dictionary(uniqueKeysWithValues: zip(known.map(\.subject), traced.map(\.name)))
     }
 
-    /// The most frequent first.
-    func failedLogIns(in findings: AuditFindings) async throws -> [ReadReport.FailedLogIns] {
-        let all = findings.failedLogIns.sorted { $0.value > $1.value }.prefix(Self.reportedMax)
-        let names = try await names(of: all.compactMap(\.key.person))
-        return all.map { attempts, tally in
-            ReadReport.FailedLogIns(
+    func named(failures: [AuditFindings.Failures]) async throws -> [ReadReport.FailedLogIns] {
+        let names = try await names(of: failures.compactMap(\.attempts.person))
+        return failures.map { tally in
+            let attempts = tally.attempts
+            return ReadReport.FailedLogIns(
                 method: attempts.method.rawValue, address: attempts.address,
                 person: attempts.person?.description,
                 personName: attempts.person.flatMap { names[$0] }, count: tally.count,
