@@ -156,7 +156,7 @@ package final class AccessLog: Sendable {
             }
             throw AccessLog.refusal(error)
         }
-        watcher.withLock { $0 }?.notify { try events.map { try $0.receipt } }
+        watcher.withLock { $0 }?.notify(events)
     }
 
     /// Stores events forwarded by another member, in order. Throws while the disk is nearly full,
@@ -165,9 +165,9 @@ package final class AccessLog: Sendable {
         try space.check()
         // Each event also contains the forwarded one.
         let bytes = AccessLog.receiptBytes + WireSignedToldRead.readBytesMax
-        try await group.submit(
-            bounded(receipts).map { NewEvent($0) }, sizeBytes: receipts.count * bytes)
-        watcher.withLock { $0 }?.notify { receipts }
+        let events = bounded(receipts).map { NewEvent($0) }
+        try await group.submit(events, sizeBytes: events.count * bytes)
+        watcher.withLock { $0 }?.notify(events)
     }
 
     /// Stops other members from flooding a patient's list with refusals: those over the rate limit

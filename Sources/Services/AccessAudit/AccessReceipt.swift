@@ -1,12 +1,14 @@
 import Contracts
 package import FoundationEssentials
 import Identity
-import LedgerCore
+package import LedgerCore
 import RecordStore
 
 /// An audit event before the journal numbers it: a `WireAccessReceipt`, encoded without field 1.
-struct NewEvent: Sendable {
+package struct NewEvent: Sendable {
     let fields: [UInt8]
+    /// The reader and the note that it was made from; `nil` if it came ready-made.
+    package let origin: (person: Identifier, note: AccessNote)?
 
     /// Most characters kept of a client's name, or of a workstation with its address and receiver.
     private static let textMax = 192
@@ -14,6 +16,7 @@ struct NewEvent: Sendable {
     init(_ receipt: consuming WireAccessReceipt) {
         receipt.number = 0
         fields = Wire.encode(receipt)
+        origin = nil
     }
 
     /// The audit event for one part of a note.
@@ -40,10 +43,13 @@ struct NewEvent: Sendable {
         event.add(16, Self.freshSalt())
         event.add(17, note.custodian)
         fields = event.bytes
+        origin = (person: caller.person, note: note)
     }
 
     /// The decoded event.
-    var receipt: WireAccessReceipt { get throws { try EncodedEvent(self, number: 0).receipt } }
+    package var receipt: WireAccessReceipt {
+        get throws { try EncodedEvent(self, number: 0).receipt }
+    }
 
     fileprivate static func freshSalt() -> Identifier {
         var random = SystemRandomNumberGenerator()

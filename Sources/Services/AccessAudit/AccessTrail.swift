@@ -20,6 +20,8 @@ package struct AccessNote: Hashable, Sendable {
     package var records: [Identifier] = []
     /// The custodian, if the records are copies.
     package var custodian: Identifier?
+    /// Whether none of the records is sensitive, as far as the trail was told. It is not stored.
+    package fileprivate(set) var isOrdinary = false
 
     package init(_ kind: Kind, of subject: Identifier?, _ decision: AccessDecision?) {
         self.kind = kind
@@ -55,12 +57,16 @@ package final class AccessTrail: Sendable {
 
     /// Notes an access. Each refused or absent record gets its own audit event, so that counting
     /// events cannot tell the two apart.
-    package func add(_ note: AccessNote, record: Identifier? = nil) {
+    ///
+    /// - Parameter isOrdinary: whether the record is known not to be sensitive.
+    package func add(_ note: AccessNote, record: Identifier? = nil, isOrdinary: Bool = false) {
         state.withLock { state in
             let known = note.kind == .refusal ? nil : state.place(of: note)
             let place = known ?? state.notes.count
             if known == nil { state.notes.append(note) }
             if note.kind != .refusal { state.last = (note, place) }
+            let wasOrdinary = known == nil ? note.records.isEmpty : state.notes[place].isOrdinary
+            state.notes[place].isOrdinary = wasOrdinary && isOrdinary
             // Collapse consecutive repeats, as from bundle entries.
             if let record, state.notes[place].records.last != record {
                 state.notes[place].records.append(record)
@@ -88,9 +94,9 @@ package final class AccessTrail: Sendable {
 /// This is a struct because a bare closure in a `Mutex` gains a further thunk at each access, until
 /// calling it overflows the stack.
 package struct AuditWatcher: Sendable {
-    let notify: @Sendable (_ events: () throws -> [WireAccessReceipt]) -> Void
+    let notify: @Sendable (_ events: [NewEvent]) -> Void
 
-    package init(_ notify: @escaping @Sendable (() throws -> [WireAccessReceipt]) -> Void) {
+    package init(_ notify: @escaping @Sendable ([NewEvent]) -> Void) {
         self.notify = notify
     }
 }

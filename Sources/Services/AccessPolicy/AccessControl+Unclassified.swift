@@ -234,7 +234,7 @@ extension RecordReader {
             return try access.unclassified(in: stored)
         }
         // A member has one copy of a version, which may have come on a basis for somebody else.
-        guard stored.sidecar.has(.unclassified), let origin = stored.sidecar.origin,
+        guard let origin = stored.sidecar.origin, stored.sidecar.has(.unclassified),
             var data = try records.index.found(record: stored.row.record)?.data
         else { return [] }
         data.share = origin.share

@@ -23,8 +23,11 @@ package enum OpeningReason: String, CaseIterable, Codable, Sendable {
     private static let byBasis = Dictionary(uniqueKeysWithValues: allCases.map { ($0.basis, $0) })
 
     /// The reason that the reader gave; `nil` if the event has another basis.
-    package init?(_ event: WireAccessReceipt) {
-        guard let reason = Digest(event.basis).flatMap({ Self.byBasis[$0] }) else { return nil }
+    package init?(_ event: WireAccessReceipt) { self.init(basis: Digest(event.basis)) }
+
+    /// The reason that has this basis, if any.
+    package init?(basis: Digest?) {
+        guard let reason = basis.flatMap({ Self.byBasis[$0] }) else { return nil }
         self = reason
     }
 }

@@ -32,7 +32,7 @@ extension RecordReader {
     /// Audits an access to a record. A joint record's other patients count as listed, unless the
     /// reader is a fellow patient, of whom they must not learn. For a copy, the custodian does it.
     func audit(_ note: AccessNote, of found: FoundRecord) throws {
-        trail.add(note, record: found.row.record)
+        trail.add(note, record: found.row.record, isOrdinary: found.data.sensitivity.isEmpty)
         guard JointRecord.parameters[found.row.type] != nil, note.kind != .refusal,
             found.data.share == nil, note.step != .own, !isPatientOrGuardian
         else { return }

@@ -78,6 +78,54 @@ import Testing
         }
     }
 
+    @Test func aStrangerWhoCountsAlreadyCostsNoLookupsUntilARecordIsSensitive() async throws {
+        try await TestNetwork.with(["Clinic"]) { net in
+            let site = net[0]
+            let nurse = try await site.enrol(.nurse)
+            for id in 1...3 {
+                let subject = #","subject":{"reference":"Patient/\#(id)"}"#
+                try await site.put("Patient", "\(id)")
+                try await site.put("Condition", "\(id)", subject + #","code":{"text":"HIV"}"#)
+                try await site.put("Observation", "\(id)", result(of: "\(id)"))
+            }
+            for id in 4..<12 { try await site.put("Observation", "\(id)", result(of: "1")) }
+            #expect(try await nurse.find("Observation").count == 11)
+
+            // Background work is counted too, so the least of some tries is taken.
+            func steps(_ read: () async throws -> Void) async throws -> Int {
+                var least = Int.max
+                for _ in 0..<10 {
+                    let before = try site.node.workCounts()
+                    try await read()
+                    least = min(least, try (site.node.workCounts() - before).indexSteps)
+                }
+                return least
+            }
+            let reader = try #require(try site.node.access.listener(nurse.id, .treat))
+            let search = try SearchQuery(type: "Observation", parameters: [("patient", "1")])
+            // A read without evidence is the node's own, and is not watched.
+            let caller = Caller(
+                person: nurse.id, member: site.id, roles: [.nurse], tier: .ownKey, key: nil,
+                evidence: .sha256([1]))
+            let request = AccessRequest(caller, purpose: .treat, workstation: "test")
+            let unaudited = try await steps { _ = try await reader.search(search) }
+            let audited = try await steps {
+                _ = try await reader.search(search)
+                try await reader.trail.settle(request)
+            }
+            #expect(audited <= unaudited)
+
+            #expect(try await nurse.find("Condition").count == 3)
+            let officer = try #require(
+                try site.node.access.listener(site.administrator.id, .hoperat))
+            var notices: [Notice] = []
+            for source in site.node.services.all((any RecordNoticeSource).self) {
+                notices += try await source.notices(for: officer, upTo: .max)
+            }
+            #expect(notices.contains { $0.kind.rawValue == "wide-reading" })
+        }
+    }
+
     @Test func aPersonAndAnApplicationAreSuspendedPastTheLimit() async throws {
         try await TestNetwork.with(["Clinic"]) { net in
             let site = net[0]

@@ -88,9 +88,10 @@ final class AccessLimits: Sendable {
             $0 = AuditWatcher { [weak self] events in
                 guard let self else { return }
                 FailureLog.attempt("counting reads") {
-                    let all = try events()
-                    if stored.limits != DailyLimits() { try all.forEach(count) }
-                    try all.forEach(watch)
+                    if stored.limits != DailyLimits() {
+                        for event in events { try count(event.receipt) }
+                    }
+                    for event in events where !isRepeat(event) { try watch(event.receipt) }
                 }
             }
         }
@@ -171,6 +172,15 @@ final class AccessLimits: Sendable {
                     reader: reader, sinceMs: access.clock(), patients: passed.patients.count,
                     records: passed.records))
         }
+    }
+
+    /// Whether an event can raise no alarm, since it is of ordinary records of a patient who counts
+    /// already. Watching it would look up each of its records.
+    private func isRepeat(_ event: NewEvent) -> Bool {
+        guard let (person, note) = event.origin, note.isOrdinary, let patient = note.subject
+        else { return false }
+        let reason = OpeningReason(basis: note.source)
+        return reason != .joined && reason != .recall && readings.hasCounted(patient, by: person)
     }
 
     /// Interfaces and applications are not watched, nor reads that a consent, an order or waiting

@@ -33,6 +33,17 @@ final class ReadingTallies: Sendable {
 
     init(_ access: AccessControl) { self.access = access }
 
+    /// Whether a person's tally of the day has a patient, as treated or as a stranger.
+    func hasCounted(_ patient: Identifier, by person: Identifier) -> Bool {
+        let nowMs = access.clock()
+        return tallies.withLock { tallies in
+            guard let tally = tallies[person], tally.fromMs + Duration.days(1).ms > nowMs else {
+                return false
+            }
+            return tally.treated.contains(patient) || tally.strangers[patient] != nil
+        }
+    }
+
     /// Counts a read; returns whether it raises the reader's alarm, which is once a day at most.
     ///
     /// - Parameters:
