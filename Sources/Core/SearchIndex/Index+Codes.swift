@@ -68,19 +68,10 @@ extension Index {
         from low: String, below high: String, of parameter: String, types: [String]
     ) throws -> [(code: String, record: Identifier)] {
         try look { db in
-            guard let parameter = try names.number(.parameter, parameter, db) else { return [] }
-            let postings = try Postings(db)
             var found = [(code: [UInt8], resource: Int64)]()
-            for type in try types.compactMap({ try names.number(.type, $0, db) }) {
-                let all = PostingKey(.token, type, parameter, IndexNames.none)
-                var scan = KeyScan(all)
-                scan.lower = all.textPrefix(low.utf8).bytes
-                scan.upper = all.textPrefix(high.utf8).bytes
-                try postings.forEach(scan) { key in
-                    var reader = KeyReader(key, after: all.bytes.count)
-                    found.append((reader.text(), key.resource))
-                    return true
-                }
+            try forEachCode(from: low, below: high, of: parameter, types: types) { code, resource in
+                found.append((code, resource))
+                return true
             }
             found.sort {
                 $0.code == $1.code
@@ -88,6 +79,29 @@ extension Index {
             }
             return zip(found, try resources(found.map(\.resource), db)).map {
                 (String(decoding: $0.code, as: UTF8.self), $1.record)
+            }
+        }
+    }
+
+    /// Visits the same codes in no order, each with its record's position, until the visitor
+    /// returns `false`. It reads no rows.
+    package func forEachCode(
+        from low: String, below high: String, of parameter: String, types: [String],
+        _ visit: (_ code: [UInt8], _ position: Int64) throws -> Bool
+    ) throws {
+        try look { db in
+            guard let parameter = try names.number(.parameter, parameter, db) else { return }
+            let postings = try Postings(db)
+            for type in try types.compactMap({ try names.number(.type, $0, db) }) {
+                let all = PostingKey(.token, type, parameter, IndexNames.none)
+                var scan = KeyScan(all)
+                scan.lower = all.textPrefix(low.utf8).bytes
+                scan.upper = all.textPrefix(high.utf8).bytes
+                let isComplete = try postings.forEach(scan) { key in
+                    var reader = KeyReader(key, after: all.bytes.count)
+                    return try visit(reader.text(), key.resource)
+                }
+                guard isComplete else { return }
             }
         }
     }

@@ -27,8 +27,9 @@ package struct IndexHistoryQuery: Sendable {
 
 /// One page of a history.
 package struct IndexHistoryPage: Sendable {
-    /// Each version with the newest one of its record, by which access is decided.
-    package var versions: [(version: IndexVersionRow, newest: IndexRow)] = []
+    /// Each version with the newest one of its record, by which access is decided, and with its
+    /// place for `Index.historyCursor`.
+    package var versions: [(version: IndexVersionRow, newest: IndexRow, place: [UInt8])] = []
     /// For the page after this one; `nil` on the last.
     package var next: String?
 }
@@ -42,57 +43,56 @@ extension Index {
         _ query: IndexHistoryQuery, in scope: IndexScope
     ) throws -> IndexHistoryPage {
         try read { db in
-            var among = try query.subjects.map { try resources(about: $0, type: query.type, db) }
-            if among == nil, let type = query.type, let bound = scope.bound {
-                let missesMax = ScopedSearch.boundedFrom
-                if let page = try history(query, among: nil, scope, missesMax: missesMax, db) {
-                    return page
+            guard let type = query.type, query.subjects == nil else {
+                let among = try query.subjects.map {
+                    try resources(about: $0, type: query.type, db)
                 }
-                among = try bound(IndexQuery(type: type)).flatMap {
-                    try resources(within: $0, type: type, db)
-                }
+                return try history(query, among: among, scope, Attempt(), db)
             }
-            return try history(query, among: among, scope, missesMax: .max, db)
-                ?? IndexHistoryPage()
+            return try Attempt.choose(for: IndexQuery(type: type), in: scope) { attempt in
+                let among = try attempt.reach.flatMap {
+                    try resources(within: $0.clause, type: type, db)
+                }
+                return try history(query, among: among, scope, attempt, db)
+            }
         }
     }
 
-    /// `nil` once the scope has refused `missesMax` versions more than it has admitted.
+    /// The `IndexHistoryQuery.cursor` that follows a version of a page.
+    package func historyCursor(after place: [UInt8]) throws -> String {
+        try cursors.text(sealing: place)
+    }
+
     private func history(
-        _ query: IndexHistoryQuery, among: [Int64]?, _ scope: IndexScope, missesMax: Int,
+        _ query: IndexHistoryQuery, among: [Int64]?, _ scope: IndexScope, _ attempt: Attempt,
         _ db: Database
-    ) throws -> IndexHistoryPage? {
+    ) throws -> IndexHistoryPage {
         var page = IndexHistoryPage()
         guard let rows = try candidates(query, among: among, db) else { return page }
-        var last: [UInt8] = []
         var seen = 0
-        var misses = 0
         var end: ContinuousClock.Instant?
         while let row = try rows.next() {
             seen += 1
             end = end ?? ContinuousClock.now + planning.judgesFor * (scope.isWhole ? 10 : 1)
             let type = try names.text(.type, row.integer(IndexVersionRow.typeColumn), db) ?? ""
             if query.type ?? type == type, type != Index.unlistedType {
+                guard attempt.mayVisit() else { break }
                 let key = [row.integer(0), row.integer(3)].map(SQLValue.integer)
                 let version = try db.first(Index.selectByKey, key) {
                     try IndexVersionRow($0, type: type)
                 }
                 if let version, let newest = try resource(record: version.record),
-                    try scope.admits(newest)
+                    try attempt.admits(newest, in: scope)
                 {
-                    guard page.versions.count < max(query.limit, 1) else {
-                        page.next = try cursors.text(sealing: last)
+                    if page.versions.count >= query.limit, let last = page.versions.last {
+                        page.next = try historyCursor(after: last.place)
                         break
                     }
-                    page.versions.append((version, newest))
-                    last = Index.position(row)
-                } else {
-                    misses += 1
-                    guard misses - page.versions.count < missesMax else { return nil }
+                    page.versions.append((version, newest, Index.position(row)))
                 }
             }
             if let end, seen % Index.rowsBetween == 0, ContinuousClock.now > end {
-                page.next = try cursors.text(sealing: Index.position(row))
+                page.next = try historyCursor(after: Index.position(row))
                 break
             }
         }
@@ -113,25 +113,6 @@ extension Index {
         return try Postings(db).resources(keys.map { KeyScan($0) })
     }
 
-    /// At least the resources that match a scope's bound, and the deleted ones, which have no
-    /// entries to match; `nil` if they are too many to sort.
-    private func resources(within bound: IndexClause, type: String, _ db: Database) throws
-        -> [Int64]?
-    {
-        guard let number = try names.number(.type, type, db) else { return [] }
-        let clause = try CompiledClause(bound, type: number, names, db)
-        guard let seek = try ClauseSeek(clause, type: number, db) else { return nil }
-        var ids = try db.all(
-            "SELECT id FROM resources WHERE type = ? AND deleted = 1 LIMIT ?",
-            [.integer(number), .int(planning.manyRows)]
-        ) { $0.integer(0) }
-        try seek.forEach(Postings(db)) { id in
-            ids.append(id)
-            return ids.count < planning.manyRows
-        }
-        return ids.count < planning.manyRows ? ids.sortedUniquely() : nil
-    }
-
     private static let selectByKey = IndexVersionRow.select { "r.id = ?1 AND \($0).version = ?2" }
 
     /// The sort key of a row of `candidates`: time, resource and version.
@@ -141,8 +122,7 @@ extension Index {
         return bytes
     }
 
-    /// The versions to look at, in order; `nil` where there are none. Those of a few resources are
-    /// collected and sorted. Otherwise all versions are walked by time, whatever their type.
+    /// The versions to look at, in order; `nil` where there are none. They may be of other types.
     ///
     /// It selects only keys, because sorting thousands of whole rows takes a temporary file.
     private func candidates(_ query: IndexHistoryQuery, among: [Int64]?, _ db: Database) throws
@@ -155,33 +135,87 @@ extension Index {
             key = [0, 8, 16].map { bytes.bigEndian(Int64.self, at: $0) }
         }
         var values = ([query.sinceMs ?? .min] + key).map(SQLValue.integer)
-        var few: String?
+        var sources = VersionSource.all
         if let among {
-            few = "r.id IN (SELECT value FROM json_each(?5))"
+            sources = VersionSource.sorted(where: "r.id IN (SELECT value FROM json_each(?5))")
             values.append(among.json)
         } else if let name = query.type {
             guard let type = try names.number(.type, name, db) else { return nil }
-            let count = try db.integer(
-                "SELECT count(*) FROM (SELECT 1 FROM resources WHERE type = ? LIMIT ?)",
-                [.integer(type), .int(planning.manyRows)])
-            if count ?? 0 < planning.manyRows { few = "r.type = \(type)" }
-        }
-        let since = query.currentMs.lowerBound
-        let select = IndexVersionRow.select(isByTime: few == nil, isKeyOnly: true) { version in
-            let isNewest = version == "r"
-            let id = isNewest ? "r.id" : "v.resource"
-            // The unary `+` keeps SQLite from walking all resources by time for a few of them.
-            let time = (few == nil ? "" : "+") + version + ".last_updated"
-            let wasCurrent = """
-                r.last_updated > \(since) AND NOT EXISTS (SELECT 1 FROM earlier_versions n
-                    WHERE n.resource = r.id AND n.version > v.version
-                        AND n.last_updated <= \(since))
+            let revised = try db.integer(
                 """
-            return """
-                \(time) BETWEEN ?1 AND ?2 AND (\(time), \(id), \(version).version) < (?2, ?3, ?4)
-                    AND \(few ?? "1") AND \(isNewest || since == .min ? "1" : wasCurrent)
-                """
+                SELECT count(*) FROM (SELECT 1 FROM resources INDEXED BY resources_revised
+                    WHERE type = ? AND version > 1 LIMIT ?)
+                """, [.integer(type), .int(planning.manyRows)])
+            let areFew = Int(revised ?? 0) < planning.manyRows
+            sources = VersionSource.ofType(type, areFewRevised: areFew)
         }
-        return try db.rows(select + " ORDER BY last_updated DESC, id DESC, version DESC", values)
+        let selects = sources.map { $0.select(currentSince: query.currentMs.lowerBound) }
+        let order = " ORDER BY last_updated DESC, id DESC, version DESC"
+        return try db.rows(selects.joined(separator: " UNION ALL ") + order, values)
+    }
+}
+
+/// Where a history finds either the newest versions `r` or the earlier versions `v`.
+private struct VersionSource {
+    let isNewest: Bool
+    let tables: String
+    var condition = "1"
+    /// Whether an index has them by time. Otherwise they are collected and sorted.
+    var isByTime = true
+
+    private static let join = "CROSS JOIN earlier_versions v ON r.id = v.resource"
+    private static let allEarlier = VersionSource(
+        isNewest: false,
+        tables: "earlier_versions v INDEXED BY earlier_versions_in_history "
+            + "CROSS JOIN resources r ON r.id = v.resource")
+
+    static let all = [
+        VersionSource(isNewest: true, tables: "resources r INDEXED BY resources_in_history"),
+        allEarlier,
+    ]
+
+    /// The versions of a few resources.
+    static func sorted(where condition: String) -> [VersionSource] {
+        [
+            VersionSource(
+                isNewest: true, tables: "resources r", condition: condition, isByTime: false),
+            VersionSource(
+                isNewest: false, tables: "resources r " + join, condition: condition,
+                isByTime: false),
+        ]
+    }
+
+    /// No index has a type's earlier versions, so those of all types are walked unless it has few.
+    static func ofType(_ type: Int64, areFewRevised: Bool) -> [VersionSource] {
+        let newest = [0, 1].map { (deleted: Int) in
+            VersionSource(
+                isNewest: true, tables: "resources r INDEXED BY resources_by_time",
+                condition: "r.type = \(type) AND r.deleted = \(deleted)")
+        }
+        let few = VersionSource(
+            isNewest: false, tables: "resources r INDEXED BY resources_revised " + join,
+            condition: "r.type = \(type) AND r.version > 1", isByTime: false)
+        return newest + [areFewRevised ? few : allEarlier]
+    }
+
+    /// Selects id, time, type and version, from the time `?1` to before the position `?2, ?3, ?4`.
+    ///
+    /// - Parameter since: versions that were replaced by then are left out.
+    func select(currentSince since: Int64) -> String {
+        let version = isNewest ? "r" : "v"
+        let id = isNewest ? "r.id" : "v.resource"
+        // The unary `+` keeps SQLite from walking all resources by time for a few of them.
+        let time = (isByTime ? "" : "+") + version + ".last_updated"
+        let wasCurrent = """
+            r.last_updated > \(since) AND NOT EXISTS (SELECT 1 FROM earlier_versions n
+                WHERE n.resource = r.id AND n.version > v.version AND n.last_updated <= \(since))
+            """
+        return """
+            SELECT \(id) AS id, \(version).last_updated AS last_updated, r.type,
+                \(version).version AS version
+            FROM \(tables)
+            WHERE \(time) BETWEEN ?1 AND ?2 AND (\(time), \(id), \(version).version) < (?2, ?3, ?4)
+                AND \(condition) AND \(isNewest || since == .min ? "1" : wasCurrent)
+            """
     }
 }

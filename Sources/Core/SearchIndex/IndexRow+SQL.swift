@@ -36,33 +36,21 @@ extension IndexVersionRow {
     /// statement, so its parameters must be numbered. An `ORDER BY` may follow, and name `id`,
     /// `version`, `last_updated`, `locator` and `height`.
     ///
-    /// - Parameters:
-    ///   - isByTime: whether to walk all versions by time, instead of finding resources first.
-    ///   - isKeyOnly: whether to select only `id`, `last_updated`, the type and `version`.
-    ///   - condition: on the resource `r`, and on the version whose table's alias it is given.
-    static func select(
-        isByTime: Bool = false, isKeyOnly: Bool = false, where condition: (String) -> String
-    ) -> String {
+    /// - Parameter condition: on the resource `r`, and on the version whose table's alias it is
+    ///   given.
+    static func select(where condition: (String) -> String) -> String {
         func select(_ alias: String, id: String, from tables: String) -> String {
-            let key = "\(alias).last_updated AS last_updated, r.type, \(alias).version AS version"
-            let all = """
-                r.record, r.type, r.fhir_id, \(alias).version AS version,
+            """
+            SELECT \(id) AS id, r.record, r.type, r.fhir_id, \(alias).version AS version,
                 \(alias).method, \(alias).last_updated AS last_updated, \(alias).locator AS locator,
                 \(alias).height AS height,
                 (SELECT t.id FROM transactions t WHERE t.number = \(alias).transaction_number)
-                """
-            return """
-                SELECT \(id) AS id, \(isKeyOnly ? key : all)
-                FROM \(tables) WHERE \(condition(alias))
-                """
+            FROM \(tables) WHERE \(condition(alias))
+            """
         }
-        let newest = isByTime ? "resources r INDEXED BY resources_in_history" : "resources r"
-        let earlier =
-            isByTime
-            ? "earlier_versions v INDEXED BY earlier_versions_in_history CROSS JOIN resources r"
-            : "resources r CROSS JOIN earlier_versions v"
-        return select("r", id: "r.id", from: newest) + " UNION ALL "
-            + select("v", id: "v.resource", from: earlier + " ON r.id = v.resource")
+        let earlier = "resources r CROSS JOIN earlier_versions v ON r.id = v.resource"
+        return select("r", id: "r.id", from: "resources r") + " UNION ALL "
+            + select("v", id: "v.resource", from: earlier)
     }
 
     init(_ row: Row, type: String) throws {

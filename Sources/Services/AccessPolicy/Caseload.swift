@@ -31,26 +31,28 @@ struct Caseload {
         TeamMark.isWritten(by: caller.person, sinceMs: sinceMs, nowMs: nowMs)
     }
 
-    /// The patients whom this member's records may tie to the person. Above `patientsMax`, some
-    /// may be missing.
-    func patients() throws -> Set<Identifier> {
+    /// The patients whom this member's records may tie to the person. Above `limit`, some may be
+    /// missing.
+    func patients(atMost limit: Int) throws -> Set<Identifier> {
         let standing = try standing()
         var names: [CareParticipant] = [.anybody, .person("\(caller.person)")]
         names += caller.roleNames.map { .role($0) }
         names += standing.map { .record(type: $0.type, id: $0.fhirID) }
         var patients: Set<Identifier> = []
-        for name in names {
-            let listed = try index.patients(under: .participant(name), fromMs: sinceMs)
+        for name in names where patients.count <= limit {
+            let listed = try index.patients(
+                under: .participant(name), fromMs: sinceMs, atMost: limit)
             patients.formUnion(listed.map(\.subject))
         }
+        guard patients.count <= limit else { return patients }
         patients.formUnion(try visiting(Set(standing.map(\.record))))
         let registered = [ownEntries, isPerson("general-practitioner:identifier")]
         for clause in registered + naming(standing, in: "general-practitioner") {
-            patients.formUnion(try subjects(of: "Patient", clause))
+            try addSubjects(of: "Patient", clause, to: &patients, atMost: limit)
         }
         let isActive = IndexClause.token(parameter: "status", anyOf: [.anySystem(code: "active")])
         for type in Set(caller.roles.compactMap { RecordIndex.orderTypes[$0] }) {
-            patients.formUnion(try subjects(of: type, isActive))
+            try addSubjects(of: type, isActive, to: &patients, atMost: limit)
         }
         return patients
     }
@@ -109,16 +111,18 @@ struct Caseload {
         }.map(\.row)
     }
 
-    /// The patients of the matches; it stops once they are more than `patientsMax`.
-    private func subjects(of type: String, _ clause: IndexClause) throws -> Set<Identifier> {
+    /// Adds the patients of the matches; it stops once there are more than `limit`.
+    private func addSubjects(
+        of type: String, _ clause: IndexClause, to subjects: inout Set<Identifier>,
+        atMost limit: Int
+    ) throws {
         var query = IndexQuery(type: type, clauses: [clause], limit: IndexLimits.pageRowsMax)
-        var subjects: Set<Identifier> = []
-        repeat {
+        while subjects.count <= limit {
             let page = try index.ask { try $0.find(query) }
             subjects.formUnion(page.rows.compactMap(\.subject))
-            query.cursor = page.next
-        } while query.cursor != nil && subjects.count <= Self.patientsMax
-        return subjects
+            guard let next = page.next else { return }
+            query.cursor = next
+        }
     }
 }
 

@@ -28,18 +28,34 @@ extension RecordReader {
         }
         guard environment.needsRelationship || isLimitedByRole else { return scope }
         scope.countedPatientsMax = Self.countedPatientsMax
-        scope.bound = { query in
-            guard !query.clauses.contains(where: \.isOfFew) else {
-                guard isOnlyClerk, let subjects = try subjects(of: query) else { return nil }
-                return try clerksBound(on: query.type, about: subjects)
-            }
-            if rolesExclude(query.type), let clause = try filter.bound(.beyondRoles, beyondRoles) {
-                return clause
-            }
-            guard environment.needsRelationship, try isLimitedToTeam(query.type) else { return nil }
-            return try filter.bound(.team, teamReach)
-        }
+        scope.bound = { query in try listing(for: query, filter) }
         return scope
+    }
+
+    private func listing(for query: IndexQuery, _ filter: LabelFilter) throws -> IndexScope.Listing?
+    {
+        guard !query.clauses.contains(where: \.isOfFew) else {
+            guard isOnlyClerk, rolesExclude(query.type) else { return nil }
+            let ownEntries: IndexScope.Listing = { _ in
+                guard let named = try subjects(of: query),
+                    let clause = try clerksBound(on: query.type, about: named)
+                else { return nil }
+                return IndexScope.Reach(clause)
+            }
+            return ownEntries
+        }
+        guard canListReach else { return nil }
+        let beyondRoles: IndexScope.Listing = { _ in
+            try filter.reach(.beyondRoles) {
+                try reach(of: [], and: TeamMark.isWritten(by: caller.person))
+            }
+        }
+        if rolesExclude(query.type) { return beyondRoles }
+        guard environment.needsRelationship, try isLimitedToTeam(query.type) else { return nil }
+        let team: IndexScope.Listing = { patientsMax in
+            try filter.reach(.team(patientsMax: patientsMax)) { try teamReach(atMost: patientsMax) }
+        }
+        return team
     }
 
     /// Whether the caller reads a type's records only for the patients whom they treat.
@@ -50,20 +66,18 @@ extension RecordReader {
         return try policy(for: ordinary, .read).needsRelationship
     }
 
-    /// A clause that matches at least all that a member of a treating team may read; `nil` where
-    /// that is too much, or cannot be listed.
-    private func teamReach() throws -> IndexClause? {
-        guard canListReach else { return nil }
+    /// At least all that a member of a treating team may read, or else some of their patients.
+    private func teamReach(atMost patientsMax: Int) throws -> IndexScope.Reach? {
+        let limit = min(patientsMax, Caseload.patientsMax)
         let caseload = try Caseload(of: caller, access)
-        var patients = try caseload.patients()
+        var patients = try caseload.patients(atMost: limit)
+        guard patients.count <= limit else {
+            let some = Array(patients.prefix(limit))
+            return IndexScope.Reach(.subject(anyOf: some), isComplete: false)
+        }
         patients.formUnion(access.openings.subjects(of: caller.person))
         patients.formUnion(access.waitingWork.subjects)
         return try reach(of: patients, and: caseload.ownEntries)
-    }
-
-    /// The same for the types that the caller's roles exclude, whomever they treat.
-    private func beyondRoles() throws -> IndexClause? {
-        try canListReach ? reach(of: [], and: TeamMark.isWritten(by: caller.person)) : nil
     }
 
     private var canListReach: Bool {
@@ -72,9 +86,10 @@ extension RecordReader {
             && records.index.reindexing.state.upgrade == nil
     }
 
-    /// Matches these patients' records, the caller's entries, and all that rules open to them.
+    /// Matches these patients' records, the caller's entries, and all that rules open to them;
+    /// `nil` where that is too much.
     private func reach(of treated: Set<Identifier>, and ownEntries: IndexClause) throws
-        -> IndexClause?
+        -> IndexScope.Reach?
     {
         var patients = treated.union(try access.rules.subjects(openTo: caller.person))
         patients.formUnion(try ownSubjects())
@@ -82,7 +97,8 @@ extension RecordReader {
         if linkSource != nil {
             patients.formUnion(try patients.flatMap { try records.index.merged(with: $0) })
         }
-        return .any([.subject(anyOf: Array(patients)), ownEntries, TeamMark.isUnbound])
+        return IndexScope.Reach(
+            .any([.subject(anyOf: Array(patients)), ownEntries, TeamMark.isUnbound]))
     }
 
     private func judging(_ filter: LabelFilter) -> IndexScope {
@@ -113,6 +129,17 @@ extension RecordReader {
     /// label, unless the patient objects to its source.
     package func mayReadAll(like found: FoundRecord) throws -> Bool {
         try !tellsApartWithoutSources(like: found.data) && !isOwnEntry(found.row) && mayRead(found)
+    }
+
+    /// Whether the caller may read each of this member's ordinary records of the same type, whoever
+    /// its patient is. `false` wherever that takes a decision for each.
+    package func mayReadAllOrdinary(like found: FoundRecord) throws -> Bool {
+        guard !environment.needsRelationship, !access.rules.mayForbid, request.unseen.isEmpty,
+            request.caller.scope == nil, found.data.subject != nil, found.data.share == nil,
+            found.data.sensitivity.isEmpty, try !tellsRecordsApart(like: found.data)
+        else { return false }
+        let decision = try judge(found, .read).decision
+        return decision.isPermitted && decision.step == .ownCare
     }
 
     /// Whether records of one patient, type and label may be decided differently.
@@ -149,16 +176,20 @@ private final class LabelFilter: Sendable {
         case byRecord
     }
 
-    enum Bound { case team, beyondRoles }
+    enum Bound: Hashable {
+        case team(patientsMax: Int)
+        case beyondRoles
+    }
 
     /// Some 10 MB.
     private static let verdictsMax = 200_000
 
     let verdicts = Mutex<[Key: Verdict]>([:])
-    private let bounds = Mutex<[Bound: IndexClause?]>([:])
+    private let bounds = Mutex<[Bound: IndexScope.Reach?]>([:])
 
     /// Works out a bound once, when a query first needs it.
-    func bound(_ kind: Bound, _ find: () throws -> IndexClause?) rethrows -> IndexClause? {
+    func reach(_ kind: Bound, _ find: () throws -> IndexScope.Reach?) rethrows -> IndexScope.Reach?
+    {
         if let known = bounds.withLock({ $0[kind] }) { return known }
         let found = try find()
         bounds.withLock { $0[kind] = .some(found) }

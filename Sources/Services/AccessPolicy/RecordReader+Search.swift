@@ -225,18 +225,21 @@ extension RecordReader {
             try FHIRDefinitions.shared.isResourceType(row.type) && visible.admits(row)
         }
         scope.bound = visible.bound
-        var page = try records.index.history(query, in: scope)
-        query.limit = try await records.fitting(page.versions.map(\.row), room)
-        if query.limit < page.versions.count {
-            page = try records.index.history(query, in: scope)
+        let (versions, brokenOff) = try await visibleVersions(query, in: scope)
+        let fitting = try await records.fitting(versions.prefix(asked.count).map(\.row), room)
+        var next = brokenOff
+        if fitting < versions.count {
+            next = try records.index.ask {
+                try $0.historyCursor(after: versions[fitting - 1].place)
+            }
         }
-        let shown = try page.versions.filter {
+        let shown = try versions.prefix(fitting).filter {
             try finding.authorize($0.row.type == "Patient" ? .listing : .opening, $0.of)
         }
         if shown.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
         await records.bring(shown.map(\.row).filter { !$0.deleted })
         var entries = [HistoryEntry]()
-        for (row, found) in shown {
+        for (row, found, _) in shown {
             do {
                 let entry = try await records.historyEntry(row, isDecided: true, room: room)
                 if try entry.stored.map({ try isShown($0, of: found, by: .search) }) ?? true {
@@ -246,9 +249,57 @@ extension RecordReader {
                 // It was erased since the index was asked.
             }
         }
-        let isWhole = asked.cursor == nil && page.nextCursor == nil
+        let isWhole = asked.cursor == nil && next == nil
         return HistoryPage(
-            versions: entries, total: isWhole ? entries.count : nil, nextCursor: page.nextCursor)
+            versions: entries, total: isWhole ? entries.count : nil, nextCursor: next)
+    }
+
+    /// Versions that the index is asked for beyond a page, so that a few hidden ones cost no
+    /// further query, which would take measurably longer.
+    private static let spareVersions = 8
+
+    /// The versions that the caller may see, up to one more than the limit. Not audited.
+    ///
+    /// `brokenOff` is the cursor at which the index ran out of time before it had so many.
+    private func visibleVersions(_ asked: IndexHistoryQuery, in scope: IndexScope) async throws
+        -> (versions: [RecordIndex.PlacedVersion], brokenOff: String?)
+    {
+        var query = asked
+        var visible: [RecordIndex.PlacedVersion] = []
+        while true {
+            query.limit = asked.limit - visible.count + Self.spareVersions
+            let page = try records.index.history(query, in: scope)
+            await records.bring(page.versions.filter(needsOwnDecision).map(\.row))
+            let start = ContinuousClock.now
+            for version in page.versions {
+                if try await isHidden(version, since: start) { continue }
+                visible.append(version)
+                if visible.count > asked.limit { return (visible, nil) }
+            }
+            guard page.nextCursor != nil, page.versions.count == query.limit else {
+                return (visible, page.nextCursor)
+            }
+            query.cursor = page.nextCursor
+        }
+    }
+
+    /// The scope has decided about a deletion, and about the only version of a local record.
+    private func needsOwnDecision(_ version: RecordIndex.PlacedVersion) -> Bool {
+        !version.row.deleted && (version.of.row.version > 1 || version.of.data.share != nil)
+    }
+
+    /// A version that does not open stays undecided, so that only its own page fails.
+    private func isHidden(
+        _ version: RecordIndex.PlacedVersion, since start: ContinuousClock.Instant
+    ) async throws -> Bool {
+        guard needsOwnDecision(version) else { return false }
+        do {
+            let stored = try await records.open(
+                version.row, for: .rule, isDecided: true, room: room)
+            return try !isShown(stored, of: version.of, by: .search, isAudited: false)
+        } catch let error as NodeError where error.code == .gone || error.isOfOne(since: start) {
+            return error.code == .gone
+        }
     }
 }
 

@@ -61,12 +61,14 @@ final class Treatments: Sendable {
         for patient: Identifier, of caller: AccessCaller, isNamed: Bool, atMs ms: Int64
     ) throws -> Digest? {
         let person = caller.person
+        let visits = try index.currentVisits(of: patient, atMs: ms)
         let source =
             try isNamed
-            ? index.assignment(to: patient, of: person, atMs: ms)
-            : index.duty(for: patient, of: person, holding: caller.roles, atMs: ms)
+            ? index.assignment(among: visits, of: person, atMs: ms)
+            : index.duty(for: patient, of: person, holding: caller.roles, atMs: ms, during: visits)
         guard source != nil else { return nil }
-        let held = try index.currentVisits(of: patient, atMs: ms)
+        let held =
+            try visits
             .flatMap { try index.assignments(at: index.places(around: $0.locations)) }
             .filter { try index.people(behind: $0.reference, atMs: ms).contains(person) }
         let isOwnEntry = try held.allSatisfy { row in

@@ -87,10 +87,13 @@ extension RecordIndex {
     }
 
     /// The transaction of the visit or order by which a person is on duty for a patient.
+    ///
+    /// - Parameter visits: her `currentVisits`, if they are at hand.
     package func duty(
-        for patient: Identifier, of person: Identifier, holding roles: [Role], atMs ms: Int64
+        for patient: Identifier, of person: Identifier, holding roles: [Role], atMs ms: Int64,
+        during visits: [CurrentVisit]? = nil
     ) throws -> Digest? {
-        var source = try currentVisits(of: patient, atMs: ms).first {
+        var source = try (visits ?? currentVisits(of: patient, atMs: ms)).first {
             try isOnDuty(person, holding: roles, in: $0, atMs: ms)
         }?.row
         for type in Set(roles.compactMap { Self.orderTypes[$0] }).sorted() where source == nil {
@@ -103,11 +106,10 @@ extension RecordIndex {
     }
 
     /// The transaction of a visit at a place to which the person is assigned.
-    package func assignment(to patient: Identifier, of person: Identifier, atMs ms: Int64) throws
-        -> Digest?
+    package func assignment(among visits: [CurrentVisit], of person: Identifier, atMs ms: Int64)
+        throws -> Digest?
     {
-        try currentVisits(of: patient, atMs: ms)
-            .first { try staff(of: $0, atMs: ms).contains(person) }
+        try visits.first { try staff(of: $0, atMs: ms).contains(person) }
             .flatMap { try places(of: $0.row.record).first?.place.transaction }
     }
 

@@ -86,23 +86,30 @@ package enum TeamMark {
 
 extension RecordIndex {
     /// The patients who are listed under a key until a time or later, each with the id of her
-    /// visit's Location, if any.
+    /// visit's Location, if any. It stops once they are more than `limit`.
     package func patients(
-        under key: TeamMark.Key, fromMs ms: Int64
+        under key: TeamMark.Key, fromMs ms: Int64, atMost limit: Int = .max
     ) throws -> [(subject: Identifier, place: String?)] {
         let types: [String] =
             if case .visit = key { ["Encounter"] } else { CareParticipant.places.keys.sorted() }
+        let name = key.text
+        let low = "\(name) \(TimeText.text(ms))"
         // "!" follows the space in ASCII.
-        let low = "\(key.text) \(TimeText.text(ms))"
-        let rows = try ask {
-            try $0.codes(from: low, below: "\(key.text)!", of: TeamMark.listed, types: types)
+        let high = "\(name)!"
+        var listed: [(subject: Identifier, place: String?)] = []
+        var subjects: Set<Identifier> = []
+        func note(_ code: [UInt8], _: Int64) -> Bool {
+            let parts = code.dropFirst(name.utf8.count)
+                .split(separator: UInt8(ascii: "/"), maxSplits: 2)
+                .map { String(decoding: $0, as: UTF8.self) }
+            guard parts.count > 1, let subject = Identifier(hex: parts[1]) else { return true }
+            listed.append((subject, parts.dropFirst(2).first))
+            subjects.insert(subject)
+            return subjects.count <= limit
         }
-        return rows.compactMap { code, _ in
-            let parts = code.dropFirst(key.text.count).split(separator: "/", maxSplits: 2)
-            guard parts.count > 1, let subject = Identifier(hex: String(parts[1])) else {
-                return nil
-            }
-            return (subject, parts.dropFirst(2).first.map(String.init))
+        try ask {
+            try $0.forEachCode(from: low, below: high, of: TeamMark.listed, types: types, note)
         }
+        return listed
     }
 }

@@ -19,7 +19,8 @@ import Testing
                 judged.withLock { $0 += 1 }
                 return try row.isDeleted || index.holds([bound], for: row.record)
             }
-            if isBounded { scope.bound = { _ in bound } }
+            let listing: IndexScope.Listing = { _ in IndexScope.Reach(bound) }
+            if isBounded { scope.bound = { _ in listing } }
             let query = IndexHistoryQuery(type: "Patient", sinceMs: nil, limit: 1_000, cursor: nil)
             let page = try index.history(query, in: scope)
             return (page.versions.map(\.version.locator), judged.withLock { $0 })
@@ -28,6 +29,29 @@ import Testing
         let bounded = try versions(isBounded: true)
         #expect(!all.locators.isEmpty && bounded.locators == all.locators)
         #expect(bounded.judged < all.judged)
+        try index.close()
+    }
+
+    @Test func aPageOfATypeCostsTheSameAmongMoreRecords() throws {
+        let folder = TestFolder()
+        let index = try Index.open(in: folder)
+        var fixture = IndexFixture(SeededGenerator(announcing: #function))
+        func steps(adding count: Int) throws -> Int {
+            fixture.height += 1
+            var batch = IndexBatch(appliedHeight: fixture.height)
+            for number in 0..<count {
+                var version = fixture.version(of: nil)
+                version.lastUpdatedMs = Int64(count + number)
+                batch.versions.append(version)
+            }
+            try index.apply(batch)
+            let query = IndexHistoryQuery(type: "Patient", sinceMs: nil, limit: 5, cursor: nil)
+            let before = index.steps
+            #expect(try index.history(query, in: .whole).versions.count == 5)
+            return index.steps - before
+        }
+        let small = try steps(adding: 100)
+        #expect(try steps(adding: 1_000) <= 2 * small)
         try index.close()
     }
 

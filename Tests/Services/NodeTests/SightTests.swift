@@ -92,6 +92,39 @@ struct SightTests {
         }
     }
 
+    @Test func hiddenVersionsNeitherShortenNorAddPagesOfATypesHistory() async throws {
+        try await ErasureStage.with { stage in
+            let hidden = try await stage.patient().patient
+            let other = try await stage.patient().patient
+            let nurse = Viewer(stage.node.node, [.nurse])
+            try await stage.forbid(nurse, hidden)
+            // Each is filed with the wrong patient several times, and then corrected.
+            for id in ["a", "b"] {
+                for (number, patient) in ([String](repeating: hidden, count: 10) + [other])
+                    .enumerated()
+                {
+                    let about = Self.about(patient, #","valueInteger":\#(number)"#)
+                    let body = #"{"resourceType":"Observation","id":"\#(id)"\#(about)}"#
+                    _ = try await stage.records.update(
+                        type: "Observation", id: id, body: Array(body.utf8), stage.node.request())
+                }
+            }
+            for (count, wanted) in [(1, [1, 1, 1, 1, 1]), (3, [3, 2]), (5, [5])] {
+                var sizes: [Int] = []
+                var cursor: String? = ""
+                while let next = cursor {
+                    let query = try HistoryQuery([("_count", "\(count)"), ("_cursor", next)])
+                    let page = try await nurse.request {
+                        try await $0.history(type: "Observation", query)
+                    }
+                    sizes.append(page.versions.count)
+                    cursor = page.nextCursor
+                }
+                #expect(sizes == wanted)
+            }
+        }
+    }
+
     /// Large records come on several pages, and a bundle gives no more than one answer holds.
     @Test func responsesStayWithinTheSizeLimit() async throws {
         try await ErasureStage.with { stage in

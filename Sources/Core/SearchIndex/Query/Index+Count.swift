@@ -44,8 +44,8 @@ extension Index {
         -> (ResourceSet, [IndexClause])?
     {
         let postings = try Postings(db)
-        var search = try ScopedSearch([query], after: nil, scope, self, postings)
-        guard let planner = try search.withinBound().first,
+        let search = try ScopedSearch([query], after: nil, scope, self, postings)
+        guard let planner = try search.withinBound(),
             let type = try names.number(.type, query.type, db)
         else { return nil }
         let all = try planner.clauses.compactMap { try ClauseSeek($0, type: type, db) }

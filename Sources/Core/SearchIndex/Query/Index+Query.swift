@@ -23,22 +23,22 @@ extension Index {
             throw IndexError.queryTooLarge
         }
         return try read { db in
-            var search = try ScopedSearch(queries, after: cursor, scope, self, Postings(db))
+            let search = try ScopedSearch(queries, after: cursor, scope, self, Postings(db))
             let countMax = first.countsFewOnly ? planning.countMax : nil
             if first.countOnly {
-                let total = try search.run { try $0.count($1, atMost: countMax) }
+                let total = try search.count(atMost: countMax)
                 guard total != nil || first.countsFewOnly else { throw IndexError.queryTooLarge }
                 return IndexPage(rows: [], next: nil, total: total.map(UInt64.init))
             }
             let limit = min(max(first.limit, 1), IndexLimits.pageRowsMax)
-            let (matches, end) = try search.run { try $0.page($1, limit: limit) }
+            let (matches, end) = try search.page(limit: limit)
             let total: Int? =
                 if !first.wantsTotal {
                     nil
                 } else if first.cursor == nil, end == nil {
                     matches.count
                 } else {
-                    try search.run { try $0.count($1, atMost: countMax) }
+                    try search.count(atMost: countMax)
                 }
             var known = Set<Identifier>()
             return IndexPage(

@@ -3,9 +3,23 @@ package import LedgerCore
 /// The rows that a caller may see. A query checks each match before it is counted, listed or ends a
 /// page, so hidden rows change no response.
 package struct IndexScope: Sendable {
-    /// Gives a clause that every admitted row of a query matches, so that a query with many
-    /// candidates need not look at the others; `nil` for none. It is called within the query.
-    package typealias Bound = @Sendable (IndexQuery) throws -> IndexClause?
+    /// The rows of the caller's patients, so that a query need not look at the others.
+    package struct Reach: Sendable {
+        package let clause: IndexClause
+        /// Whether every admitted row of the query matches it. If not, it has only some patients.
+        package let isComplete: Bool
+
+        package init(_ clause: IndexClause, isComplete: Bool = true) {
+            self.clause = clause
+            self.isComplete = isComplete
+        }
+    }
+
+    /// Lists the caller's patients, and may stop once they are more than so many; `nil` if they
+    /// cannot be listed. It is called within the query.
+    package typealias Listing = @Sendable (_ patientsMax: Int) throws -> Reach?
+    /// Gives a query's listing at no cost; `nil` if none would help. It is called within the query.
+    package typealias Bound = @Sendable (IndexQuery) throws -> Listing?
 
     /// `nil` admits everything.
     private let judge: (@Sendable (IndexRow) throws -> Bool)?

@@ -44,13 +44,8 @@ final class Matcher {
     private let duration: Duration
     private var deadline: ContinuousClock.Instant?
     private var followedRows = 0
-    /// Candidates that may still be visited in vain before all scans give up; `nil` for any number.
-    var missesLeft: Int?
-    /// Whether a scan has ended for that reason, so that its result is of no use.
-    private(set) var hasGivenUp = false
-
-    /// The most that admitted rows can raise `missesLeft` to.
-    private static let missesSavedMax = 64
+    /// The attempt that the running scans belong to; `nil` if they never give up.
+    var attempt: Attempt?
 
     init(_ postings: Postings, _ scope: IndexScope, for duration: Duration) {
         self.postings = postings
@@ -69,19 +64,9 @@ final class Matcher {
         return .now > end + grace
     }
 
-    /// Whether another candidate may be visited. It counts as a miss until it is admitted.
-    func mayVisit() -> Bool {
-        guard let left = missesLeft else { return true }
-        hasGivenUp = hasGivenUp || left == 0
-        missesLeft = max(left - 1, 0)
-        return !hasGivenUp
-    }
-
-    /// Whether the scope admits a match. Each that it admits makes up for one miss.
+    /// Whether the scope admits a match.
     func admits(_ row: IndexRow) throws -> Bool {
-        guard try scope.admits(row) else { return false }
-        missesLeft = missesLeft.map { min($0 + 2, Self.missesSavedMax) }
-        return true
+        try attempt?.admits(row, in: scope) ?? scope.admits(row)
     }
 
     func holds(_ clause: CompiledClause, _ candidate: Candidate) throws -> Bool {
@@ -131,7 +116,7 @@ final class Matcher {
             if followedRows % 1_024 == 0, isLate(by: duration) { throw IndexError.queryTooLarge }
             guard let further = try linked(link.inner, Candidate(row)) else { return true }
             let far = try IndexRow(row, type: link.farName)
-            if try scope.admits(far) { path = [far] + further }
+            if try scope.admits(far) { path = [far] + further } else { attempt?.noteRefusal() }
             return path.isEmpty
         }
         return path

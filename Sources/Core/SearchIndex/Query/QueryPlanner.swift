@@ -169,12 +169,15 @@ struct QueryPlanner {
     /// Whether it looks at every value of a parameter, so that its candidates are not estimated.
     var looksAtAll: Bool { driver?.sought.seek.looksAtAll ?? false }
 
-    /// Whether its plans reach their first candidate without collecting many more rows.
-    var startsAtOnce: Bool {
-        guard let driver else { return true }
+    /// Whether a page or a count reaches its first candidate without collecting many more rows.
+    func startsAtOnce(isCounting: Bool) -> Bool {
         guard !looksAtAll else { return false }
-        return driver.rows < planning.fewRows || !order.hasKeys && driver.sought.found != nil
-            || query.sort == .creation && driver.sought.seek.ordered != nil
+        guard let driver, driver.rows >= planning.fewRows, driver.sought.found == nil else {
+            return true
+        }
+        let tried = isCounting ? plans(.creation, after: nil) : pagePlans
+        guard case .collected = tried[0].source else { return true }
+        return false
     }
 
     /// Whether counting would look at so many rows.

@@ -9,88 +9,88 @@ struct QueryRun {
         let linked: [IndexRow]
     }
 
-    let matcher: Matcher
-
-    /// The first matches of all queries in their order, and where the next page begins; `nil` on
-    /// the last.
-    func page(_ planners: [QueryPlanner], limit: Int) throws -> (
-        matches: [Match], end: IndexCursor?
-    ) {
-        var matches = [Match]()
+    /// The first matches of some queries, in their order.
+    struct Best {
+        var matches: [Match] = []
+        /// The last row scanned before a timeout: millions of rows may be hidden or not match.
         var brokenOff: IndexCursor?
-        for planner in planners where !matcher.hasGivenUp {
-            for plan in planner.pagePlans where try !planner.isTooMuch(plan) {
-                guard let found = try first(limit + 1, planner, plan) else { continue }
-                matches += found.matches
-                brokenOff = [brokenOff, found.brokenOff].compactMap(\.self).min()
-                break
-            }
-        }
-        // If one type's scan timed out, drop the other types' matches beyond that point.
-        if let brokenOff { matches.removeAll { $0.place > brokenOff } }
-        matches.sort { $0.place < $1.place }
-        guard matches.count > limit else { return (matches, brokenOff) }
-        return (Array(matches.prefix(limit)), matches[limit - 1].place)
     }
 
-    /// Counts the matches; `nil` if that takes too long. With a limit, also if there are that many,
-    /// or if they are about more than `IndexScope.countedPatientsMax`.
-    func count(_ planners: [QueryPlanner], atMost limit: Int?) throws -> Int? {
+    /// The matches of some queries.
+    struct Tally {
         var total = 0
         var subjects: Set<Identifier> = []
-        matcher.restartClock()
+        /// Whether they are too many, or take too long to count.
+        var isAbandoned = false
+    }
+
+    let matcher: Matcher
+
+    /// The first `count` of a query's matches and those of earlier queries. It judges no candidate
+    /// that sorts behind them.
+    func first(_ count: Int, of planner: QueryPlanner, joining earlier: Best) throws -> Best {
+        for plan in planner.pagePlans {
+            guard matcher.attempt?.hasGivenUp != true, try !planner.isTooMuch(plan),
+                let found = try first(count, planner, plan, joining: earlier.matches)
+            else { continue }
+            let brokenOff = [earlier.brokenOff, found.brokenOff].compactMap(\.self).min()
+            return Best(matches: found.matches, brokenOff: brokenOff)
+        }
+        return earlier
+    }
+
+    /// Adds a query's matches to those of earlier queries, as `ScopedSearch.count` describes.
+    func count(_ planner: QueryPlanner, joining earlier: Tally, atMost limit: Int?) throws -> Tally
+    {
+        // Records hidden from the caller must not affect whether a total is returned.
+        if matcher.scope.isWhole {
+            if let limit, try planner.hasCandidates(atLeast: limit) {
+                return Tally(isAbandoned: true)
+            }
+            if let count = try planner.countWithoutRows() {
+                return Tally(total: earlier.total + count)
+            }
+        }
+        let counting = try planner.forCounting()
+        guard var plan = try counting.countPlan() else { return earlier }
+        var total = earlier.total
+        var subjects = earlier.subjects
         let most = (limit ?? .max) - 1
         let subjectsMax = limit == nil ? Int.max : matcher.scope.countedPatientsMax
-        for var planner in planners {
-            // Records hidden from the caller must not affect whether a total is returned.
-            if matcher.scope.isWhole {
-                if let limit, try planner.hasCandidates(atLeast: limit) { return nil }
-                if let count = try planner.countWithoutRows() {
-                    total += count
-                    continue
-                }
-            }
-            planner = try planner.forCounting()
-            guard var plan = try planner.countPlan() else { continue }
-            let parts = plan.remaining.conjuncts
-            let test = parts.count == 1 ? parts[0] : plan.remaining
-            let patients = CountedPatients(
-                type: (planner.query.type, plan.type), matcher, keysMax: planner.keysForCounting)
-            plan.takesUnread = { resource in
-                // The row after the last that counts is read, which ends the scan.
-                guard total < most, patients.admits(resource) else { return false }
-                total += 1
-                return true
-            }
-            let ending = try scan(plan) { candidate in
-                guard try matcher.holds(test, candidate) else { return true }
-                if !matcher.scope.isWhole {
-                    let row = try IndexRow(candidate.row, type: planner.query.type)
-                    guard try matcher.admits(row) else { return true }
-                    if let subject = row.subject {
-                        subjects.insert(subject)
-                        try patients.note(subject)
-                    }
-                }
-                total += 1
-                return total <= most && subjects.count <= subjectsMax
-            }
-            guard ending == .complete else { return nil }
+        let parts = plan.remaining.conjuncts
+        let test = parts.count == 1 ? parts[0] : plan.remaining
+        let patients = CountedPatients(
+            type: (planner.query.type, plan.type), matcher, keysMax: counting.keysForCounting)
+        plan.takesUnread = { resource in
+            // The row after the last that counts is read, which ends the scan.
+            guard total < most, patients.admits(resource) else { return false }
+            total += 1
+            return true
         }
-        return total <= most ? total : nil
+        let ending = try scan(plan) { candidate in
+            guard try matcher.holds(test, candidate) else { return true }
+            if !matcher.scope.isWhole {
+                let row = try IndexRow(candidate.row, type: planner.query.type)
+                guard try matcher.admits(row) else { return true }
+                if let subject = row.subject {
+                    subjects.insert(subject)
+                    try patients.note(subject)
+                }
+            }
+            total += 1
+            return total <= most && subjects.count <= subjectsMax
+        }
+        return Tally(total: total, subjects: subjects, isAbandoned: ending != .complete)
     }
 
     /// The first `count` matches after the cursor; `nil` if the plan cannot determine them.
-    ///
-    /// `brokenOff` is the last row scanned before a timeout: millions of rows may be hidden or not
-    /// match.
     private func first(
-        _ count: Int, _ planner: QueryPlanner, _ plan: QueryPlan
-    ) throws -> (matches: [Match], brokenOff: IndexCursor?)? {
+        _ count: Int, _ planner: QueryPlanner, _ plan: QueryPlan, joining earlier: [Match]
+    ) throws -> Best? {
         let order = planner.order
         let whole = CompiledClause.all(planner.clauses)
         let followsReferences = whole.followsReferences
-        var matches = [Match]()
+        var matches = earlier
         var last: (id: Int64, lastUpdatedMs: Int64)?
         var worst: IndexCursor? { matches.count == count ? matches.last?.place : nil }
         let ending = try scan(plan) { key in
@@ -102,6 +102,7 @@ struct QueryRun {
             if plan.followsFirstKey, let worst, order.isBehindInTime(candidate, worst) {
                 return false
             }
+            if !order.hasKeys, let worst, try order.place(of: candidate) > worst { return false }
             guard try matcher.holds(plan.remaining, candidate) else { return true }
             let place = try order.place(of: candidate)
             guard planner.cursor.map({ place > $0 }) ?? true, worst.map({ place < $0 }) ?? true
@@ -115,18 +116,20 @@ struct QueryRun {
             let linked = followsReferences ? try matcher.linked(whole, candidate) : nil
             matches.insert(Match(place: place, row: row, linked: linked ?? []), at: position)
             if matches.count > count { matches.removeLast() }
-            return order.hasKeys || matches.count < count
+            return order.hasKeys || position < count - 1
         }
         switch ending {
-        case .stopped: return (matches, nil)
-        // Resources without a value of the key are still to come.
-        case .complete: return plan.followsFirstKey && matches.count < count ? nil : (matches, nil)
+        case .stopped: return Best(matches: matches)
+        case .complete:
+            // Resources without a value of the key are still to come.
+            let isFull = worst?.key.first == 0
+            return plan.followsFirstKey && !isFull ? nil : Best(matches: matches)
         case .usedUp: return nil
         case .outOfTime:
             guard !order.hasKeys, let last else { throw IndexError.queryTooLarge }
             let place = IndexCursor(
                 sort: planner.query.sort, lastUpdatedMs: last.lastUpdatedMs, resource: last.id)
-            return (matches, place)
+            return Best(matches: matches, brokenOff: place)
         }
     }
 
@@ -151,7 +154,7 @@ struct QueryRun {
         } _: { candidate in
             candidates += 1
             if candidates == 1 { _ = matcher.isLate() }
-            guard candidates <= plan.candidatesMax, matcher.mayVisit() else {
+            guard candidates <= plan.candidatesMax, matcher.attempt?.mayVisit() ?? true else {
                 ending = .usedUp
                 return false
             }

@@ -1,59 +1,94 @@
-/// Chooses whether queries run within their scope's bound.
-///
-/// Working out a bound costs as much as the caller has patients. So the queries first run without
-/// it, for as long as many of their candidates are matches that the caller sees.
-struct ScopedSearch {
-    private let scope: IndexScope
+/// Pages through and counts the matches of some queries, each in the `Attempt` that costs least.
+final class ScopedSearch {
     private let index: Index
-    private let postings: Postings
+    private let matcher: Matcher
     private let plain: [QueryPlanner]
-    /// The result of `withinBound`, once it is known.
-    private var bounded: [QueryPlanner]?
-
-    /// Judging so many candidates costs about as much as working out a small bound.
-    static let boundedFrom = 16
+    /// By their places in `plain`, the queries that have needed the scope's whole bound.
+    private var bounded: [Int: QueryPlanner] = [:]
 
     init(
         _ queries: [IndexQuery], after cursor: IndexCursor?, _ scope: IndexScope, _ index: Index,
         _ postings: Postings
     ) throws {
-        self.scope = scope
         self.index = index
-        self.postings = postings
+        matcher = Matcher(postings, scope, for: index.planning.judgesFor)
         plain = try queries.compactMap {
             try QueryPlanner($0, after: cursor, scope, index, postings)
         }
     }
 
-    /// - Parameter work: may be called twice, and then its first result is dropped.
-    mutating func run<Result>(_ work: (QueryRun, [QueryPlanner]) throws -> Result) throws -> Result
-    {
-        if scope.bound != nil, bounded == nil, plain.allSatisfy(\.startsAtOnce) {
-            let matcher = Matcher(postings, scope, for: index.planning.judgesFor)
-            matcher.missesLeft = Self.boundedFrom
-            let result = try work(QueryRun(matcher: matcher), plain)
-            if !matcher.hasGivenUp { return result }
+    /// The first matches of all queries in their order, and where the next page begins; `nil` on
+    /// the last.
+    func page(limit: Int) throws -> (matches: [QueryRun.Match], end: IndexCursor?) {
+        var best = QueryRun.Best()
+        for place in plain.indices {
+            let earlier = best
+            best = try run(place, after: earlier, isCounting: false) {
+                try QueryRun(matcher: matcher).first(limit + 1, of: $0, joining: earlier)
+            }
         }
-        let planners = try withinBound()
-        let matcher = Matcher(postings, scope, for: index.planning.judgesFor)
-        return try work(QueryRun(matcher: matcher), planners)
+        var matches = best.matches
+        // If one type's scan timed out, drop the other types' matches beyond that point.
+        if let brokenOff = best.brokenOff { matches.removeAll { $0.place > brokenOff } }
+        guard matches.count > limit else { return (matches, best.brokenOff) }
+        return (Array(matches.prefix(limit)), matches[limit - 1].place)
     }
 
-    /// Plans each query within the bound, unless its few candidates are quicker to judge. Those
-    /// that can match nothing are left out.
-    mutating func withinBound() throws -> [QueryPlanner] {
-        let planners = try bounded ?? plain.compactMap(narrowed)
-        bounded = planners
-        return planners
+    /// Counts the matches; `nil` if that takes too long. With a limit, also if there are that many,
+    /// or if they are about more than `IndexScope.countedPatientsMax`.
+    func count(atMost limit: Int?) throws -> Int? {
+        matcher.restartClock()
+        // What is too much among some patients is too much among all.
+        let isSettled: (QueryRun.Tally) -> Bool = { $0.isAbandoned }
+        var tally = QueryRun.Tally()
+        for place in plain.indices where !tally.isAbandoned {
+            let earlier = tally
+            tally = try run(place, after: earlier, isCounting: true, isSettled: isSettled) {
+                try QueryRun(matcher: matcher).count($0, joining: earlier, atMost: limit)
+            }
+        }
+        return tally.isAbandoned || tally.total >= (limit ?? .max) ? nil : tally.total
     }
 
-    private func narrowed(_ planner: QueryPlanner) throws -> QueryPlanner? {
-        guard let bound = scope.bound,
-            try planner.looksAtAll || planner.hasCandidates(atLeast: Self.boundedFrom),
-            let clause = try bound(planner.query)
-        else { return planner }
+    /// The first query within the whole bound, unless its few candidates are quicker to judge;
+    /// `nil` if it can match nothing.
+    func withinBound() throws -> QueryPlanner? {
+        guard let planner = plain.first, let listing = try matcher.scope.bound?(planner.query),
+            try planner.looksAtAll || planner.hasCandidates(atLeast: Attempt.fewRefusals),
+            let reach = try listing(.max), reach.isComplete
+        else { return plain.first }
+        return try narrowed(planner, to: reach)
+    }
+
+    /// Works on one query.
+    ///
+    /// - Parameter earlier: the result if it can match nothing.
+    private func run<Result>(
+        _ place: Int, after earlier: Result, isCounting: Bool, isSettled: ((Result) -> Bool)? = nil,
+        _ work: (QueryPlanner) throws -> Result
+    ) throws -> Result {
+        let planner = plain[place]
+        guard matcher.scope.bound != nil else { return try work(planner) }
+        if let known = bounded[place] { return try work(known) }
+        defer { matcher.attempt = nil }
+        return try Attempt.choose(
+            for: planner.query, in: matcher.scope,
+            startsAtOnce: planner.startsAtOnce(isCounting: isCounting), isSettled: isSettled
+        ) { attempt in
+            matcher.attempt = attempt
+            guard let reach = attempt.reach else { return try work(planner) }
+            guard let within = try narrowed(planner, to: reach) else { return earlier }
+            if reach.isComplete { bounded[place] = within }
+            return try work(within)
+        }
+    }
+
+    private func narrowed(_ planner: QueryPlanner, to reach: IndexScope.Reach) throws
+        -> QueryPlanner?
+    {
         var query = planner.query
-        query.clauses.insert(clause, at: 0)
-        return try QueryPlanner(query, after: planner.cursor, scope, index, postings)
+        query.clauses.insert(reach.clause, at: 0)
+        return try QueryPlanner(
+            query, after: planner.cursor, matcher.scope, index, matcher.postings)
     }
 }

@@ -3,13 +3,19 @@ import NodeSupport
 package import SearchIndex
 
 extension RecordIndex {
-    /// A page of the versions of many records, newest first, each with its record as it is now.
+    /// A version with its record as it is now, and its place for `Index.historyCursor`.
+    package typealias PlacedVersion = (row: VersionRow, of: FoundRecord, place: [UInt8])
+
+    /// A page of the versions of many records, newest first.
     package func history(
         _ query: IndexHistoryQuery, in scope: IndexScope
-    ) throws -> (versions: [(row: VersionRow, of: FoundRecord)], nextCursor: String?) {
+    ) throws -> (versions: [PlacedVersion], nextCursor: String?) {
         do {
             let page = try ask { try $0.history(query, in: scope) }
-            return (try page.versions.map { (row($0.version), try found($0.newest)) }, page.next)
+            let versions: [PlacedVersion] = try page.versions.map {
+                (row($0.version), try found($0.newest), $0.place)
+            }
+            return (versions, page.next)
         } catch IndexError.cursorUnusable {
             throw NodeError(
                 .badRequest, "the _cursor is not valid for this history",

@@ -86,7 +86,12 @@ import Testing
     {
         let reader = try reader(person)
         var query = IndexQuery(type: type, limit: .max)
-        if isBounded, let clause = try reader.scope.bound?(query) { query.clauses = [clause] }
+        if isBounded, let listing = try reader.scope.bound?(query) {
+            // A listing that may stop early says so if it did.
+            let brief = try listing(3)
+            let reach = try brief?.isComplete == true ? brief : listing(.max)
+            if let reach { query.clauses = [reach.clause] }
+        }
         return try reader.records.index.rows(query, in: .whole).filter(reader.mayRead)
             .map(\.row.fhirID)
     }
@@ -103,8 +108,12 @@ import Testing
             return try own.admits(row)
         }
         scope.bound = { query in
-            counter.isBounded.withLock { $0 = true }
-            return try own.bound?(query)
+            guard let listing = try own.bound?(query) else { return nil }
+            let noting: IndexScope.Listing = { patientsMax in
+                counter.isBounded.withLock { $0 = true }
+                return try listing(patientsMax)
+            }
+            return noting
         }
         let found = try node.records.index.rows(IndexQuery(type: type, limit: limit), in: scope)
         return (

@@ -53,6 +53,20 @@ import Testing
         }
     }
 
+    @Test func theTotalLeavesOutEachPatientWhoObjects() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let node = stage.net[0].node
+            let pharmacist = stage.pharmacists[0]
+            try await prescribe(["a", "b", "c"], "active", stage)
+            let whom = AccessRule.Provision(.people([pharmacist.id]))
+            let rule = AccessRule(.objection, source: .sha256([1]), whom)
+            let subject = try node.subject(ofPatient: "pb")
+            try node.access.rules.put([rule], from: rule.source, about: subject)
+            let list = try await pharmacist.get("/api/v1/prescriptions/worklist").json
+            #expect(list["total"]?.integer == 2 && list.items("prescriptions").count == 2)
+        }
+    }
+
     private func prescribe(_ ids: [String], _ status: String, _ stage: PrescriptionStage)
         async throws
     {

@@ -66,11 +66,21 @@ final class ReviewQueue: Sendable {
     /// appear once, however many linked Patients they have. It audits nothing.
     func pairs(for reader: RecordReader, atMost count: Int) throws -> [QueuedPair] {
         let all = state.withLock { $0.scores }.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+        let scope = reader.scope
+        return try reader.records.index.ask { index in
+            try index.judging("Patient", in: scope) { admits in
+                try first(count, of: all.map(\.key), admits: admits)
+            }
+        }
+    }
+
+    private func first(_ count: Int, of all: [PatientPair], admits: (Identifier) throws -> Bool)
+        throws -> [QueuedPair]
+    {
         var found = [QueuedPair]()
         var places = [PatientPair: Int]()
-        var filter = PairFilter(reader)
-        for (pair, _) in all where found.count < count {
-            guard try filter.admits(pair) else { continue }
+        for pair in all where found.count < count {
+            guard try admits(pair.first), try admits(pair.second) else { continue }
             guard let (queued, people) = try pending(pair) else {
                 state.withLock { $0.scores[pair] = nil }
                 continue

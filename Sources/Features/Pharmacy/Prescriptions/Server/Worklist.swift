@@ -28,10 +28,15 @@ extension PrescriptionHandler {
         let doctors = try Set(unfilled.map(\.item.author)).filter(issuer.isPractitioner)
         // Looking up each patient's team would cost more than all else. The shown ones get that.
         let onDuty = caller.holds(.pharmacist) ? reader.beyondTreatingTeam : reader
-        let readable = try unfilled.filter { found, item in
-            let isOrdinary = item.isActive && found.data.sensitivity.isEmpty
-            return try doctors.contains(item.author)
-                && (isOrdinary ? onDuty : reader).mayRead(found)
+        func isOrdinary(_ entry: Worklist<FillRule>.Entry) -> Bool {
+            entry.item.isActive && entry.found.data.sensitivity.isEmpty
+        }
+        let sample = unfilled.first(where: isOrdinary)?.found
+        let readsAll = try sample.map { try onDuty.mayReadAllOrdinary(like: $0) } ?? false
+        let readable = try unfilled.filter { entry in
+            guard doctors.contains(entry.item.author) else { return false }
+            guard isOrdinary(entry) else { return try reader.mayRead(entry.found) }
+            return try readsAll || onDuty.mayRead(entry.found)
         }
         let all = readable.map(\.found).reversed()
             .sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }

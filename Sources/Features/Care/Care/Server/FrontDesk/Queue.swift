@@ -142,10 +142,7 @@ struct PatientQueue: CareHandler {
             .status(StatusChange.visit.states), CopyMark.absent,
             .token(parameter: "class", anyOf: [.anySystem(code: "IMP")], negated: true),
         ]
-        // Open visits are few, so judging each costs less than working out the caller's patients.
-        let query = IndexQuery(type: "Encounter", clauses: clauses, limit: .max)
-        let open = try records.index.rows(query, in: .whole)
-        let visits = try open.filter(reader.mayRead)
+        let visits = try reader.find("Encounter", clauses, limit: .max)
         let subjects = visits.compactMap(\.data.subject)
         let step = IndexLimits.pageRowsMax
         let measured = try stride(from: 0, to: subjects.count, by: step).flatMap { first in
@@ -153,7 +150,8 @@ struct PatientQueue: CareHandler {
                 "Observation", [.subject(anyOf: Array(subjects[first...].prefix(step)))],
                 sort: .lastUpdatedDescending, limit: 1)
         }
-        let hasMore = open.count > visits.count
+        let query = IndexQuery(type: "Encounter", clauses: clauses, limit: visits.count + 1)
+        let hasMore = try records.index.rows(query, in: .whole).count > visits.count
         let versions = (visits + measured).flatMap { $0.row.record.bytes + $0.row.etag.utf8 }
         return (visits, hasMore, Digest.sha256(versions + [hasMore ? 1 : 0]).description)
     }

@@ -8,11 +8,6 @@ extension OrderHandler {
         case alarm(Alarm)
     }
 
-    /// Judging more orders than this one by one costs more than a search as the caller.
-    private static let judgedMax = 500
-    /// The hidden orders that are passed over before such a search is made: five pages.
-    private static let hiddenMax = 100
-
     /// The caller's results to acknowledge, critical ones first.
     func awaiting() async throws -> WorkPage {
         let pending = try await notices.awaiting(reader)
@@ -128,8 +123,10 @@ extension OrderHandler {
             })
         let pending = Set(try await notices.awaiting(reader).map(\.order.row.record))
         func find(_ clauses: [IndexClause], limit: Int) throws -> [FoundRecord] {
-            try newestOrders([own, CopyMark.absent] + clauses, limit: limit)
-                .filter { !pending.contains($0.row.record) }
+            try reader.find(
+                "ServiceRequest", [own, CopyMark.absent] + clauses, sort: .lastUpdatedDescending,
+                limit: limit
+            ).filter { !pending.contains($0.row.record) }
         }
         func line(_ order: Order) async throws -> WorkItem? {
             try self.line(order, try await patientLabel(of: order))
@@ -154,23 +151,6 @@ extension OrderHandler {
                 "Recently closed", id: "closed", listing: closed,
                 empty: "Completed and cancelled orders appear here.")
         }
-    }
-
-    /// The newest visible orders that meet clauses without chains.
-    ///
-    /// Requesters may read most of their latest orders, so these are judged one by one. A search as
-    /// the caller lists all their patients first, which pays only if many orders are hidden.
-    private func newestOrders(_ clauses: [IndexClause], limit: Int) throws -> [FoundRecord] {
-        let query = IndexQuery(
-            type: "ServiceRequest", clauses: clauses, sort: .lastUpdatedDescending,
-            limit: min(limit, Self.judgedMax) + Self.hiddenMax)
-        let newest = try records.index.rows(query, in: .whole)
-        var visible = [FoundRecord]()
-        for found in newest where visible.count < limit {
-            if try reader.mayRead(found) { visible.append(found) }
-        }
-        if visible.count == limit || newest.count < query.limit { return visible }
-        return try reader.find(query.type, clauses, sort: query.sort, limit: limit)
     }
 
     /// A patient's open orders, from every member.

@@ -60,9 +60,6 @@ extension PrescriptionsFeature {
 
 /// The pages of prescribers and patients.
 extension PrescriptionHandler {
-    /// The unreadable matches that a page passes one by one: four pages of them.
-    private static let refusalsMax = 100
-
     func listPage() async throws -> Response {
         try parameters.requireOnly(["after", "copies"])
         let recalls = try await recallAlerts()
@@ -120,26 +117,8 @@ extension PrescriptionHandler {
         let query = IndexQuery(
             type: "MedicationRequest", clauses: kinds.isEmpty ? [] : [.anyOf(kinds)],
             sort: .lastUpdatedDescending, limit: Self.pageRowsMax, cursor: cursor)
-        let page = try readablePage(of: query)
+        let page = try records.index.page([query], in: reader.scope)
         return (page.found, page.nextCursor)
-    }
-
-    /// A scope's bound lists the caller's whole caseload, so the query first runs without it.
-    private func readablePage(of query: IndexQuery) throws -> RecordIndex.Page {
-        let scope = reader.scope
-        guard scope.bound != nil else { return try records.index.page([query], in: scope) }
-        let refusals = Mutex(0)
-        let unbounded = IndexScope { row in
-            if try scope.admits(row) { return true }
-            // Past the limit, admitting all ends the query soonest. That page is dropped below.
-            return refusals.withLock { count in
-                count += 1
-                return count > Self.refusalsMax
-            }
-        }
-        let page = try records.index.page([query], in: unbounded)
-        if refusals.withLock({ $0 }) <= Self.refusalsMax { return page }
-        return try records.index.page([query], in: scope)
     }
 
     /// Those that are this member's and have a quantity.
