@@ -55,7 +55,7 @@ struct Timeline {
         ("administration", ["Claim", "ExplanationOfBenefit", "Coverage", "Account"]),
     ]
 
-    /// Records of one type that are drawn; the newest where there are more.
+    /// The highest `count` of newest records, and how many of one type the summary reads.
     static let recordsPerTypeMax = 20_000
     /// Records that the page draws until its reader asks for more: a few screens of its list.
     static let newestMax = 200
@@ -320,9 +320,9 @@ extension ConsoleHandler {
         var rows = [VersionRow]()
         var hasOlder = false
         if part == nil {
+            // `versions` adds one to its limit.
             rows = try types.flatMap {
-                try reader.compartment(patient.record).versions(
-                    type: $0, atMost: Timeline.recordsPerTypeMax)
+                try reader.compartment(patient.record).versions(type: $0, atMost: .max - 1)
             }
         } else {
             (rows, hasOlder) = try reader.compartment(patient.record).latest(

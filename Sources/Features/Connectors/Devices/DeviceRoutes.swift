@@ -67,9 +67,14 @@ struct DeviceChart: Codable {
         let alarm: Bool
     }
 
+    /// The Observations in an answer, unless more are asked for. Each is a record to open.
+    static let countUsual = 500
+
     let points: [Point]
     let alerts: [String]
     let cursor: Int64
+    /// Whether older Observations were left out.
+    let truncated: Bool
 }
 
 struct AlertList: Codable { let alerts: [AlertEntry] }

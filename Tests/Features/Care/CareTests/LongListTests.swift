@@ -179,6 +179,24 @@ extension Clinic {
         }
     }
 
+    @Test func aPatientSeesEveryComingAppointment() async throws {
+        try await Clinic.with { clinic in
+            let appointments = (1...205).map { day -> (String, String, String) in
+                let minutes = Int64(day) * 1_440
+                let elements = """
+                    ,"status":"booked","start":"\(moment(inMinutes: minutes))",
+                    "end":"\(moment(inMinutes: minutes + 30))",
+                    "participant":[{"actor":{"reference":"Patient/41"},"status":"accepted"}]
+                    """
+                return ("Appointment", "a\(day)", elements)
+            }
+            try await clinic.putAll(appointments)
+            let page = try await clinic.patient.page("/patients/41/appointments")
+            let listed = page.matches(of: /41#Appointment\/a(\d+)"/).compactMap { Int($0.1) }
+            #expect(listed == Array(1...205))
+        }
+    }
+
     private func patients(in reply: TestReply) -> [Int] {
         reply.text.matches(of: /href="\/patients\/p(\d+)/).compactMap { Int($0.1) }
     }

@@ -113,6 +113,7 @@ import Testing
         #expect(try await member.enrol(.nurse).alerts() == [])
         let chart = try await ada.get(watch.path + "/chart?after=\(cursor)").json
         #expect(chart.items("points").map { $0.at("alarm") }.count == 4)
+        try await saysWhatTheChartLeavesOut(of: 4, watch.path + "/chart?after=\(cursor)", ada)
         #expect(try await ada.page("/devices/\(watch.id)").contains("is above 130"))
         for path in ["/home", "/devices/\(watch.id)"] {
             let page = try await doctor.page(path)
@@ -127,13 +128,24 @@ import Testing
         #expect(try await ada.alerts().count == 2)
     }
 
+    private func saysWhatTheChartLeavesOut(of total: Int, _ path: String, _ person: TestPerson)
+        async throws
+    {
+        for count in [total - 1, total] {
+            let chart = try await person.get(path + "&count=\(count)").json
+            #expect(chart.items("points").count == count)
+            #expect(chart["truncated"]?.bool == (count < total))
+        }
+        #expect(try await person.get(path + "&count=0").status == 400)
+    }
+
     private func hidesFromOthers(_ watch: TestDevice, _ other: TestPerson) async throws {
         #expect(try await other.alerts() == [])
         #expect(try await other.get("/api/v1/devices").text == #"{"devices":[]}"#)
         #expect(try await other.get("/devices/\(watch.id)").status == 404)
         #expect(
             try await other.get(watch.path + "/chart?after=1").text
-                == #"{"alerts":[],"cursor":1,"points":[]}"#)
+                == #"{"alerts":[],"cursor":1,"points":[],"truncated":false}"#)
     }
 
     private func refuses(_ watch: TestDevice) async throws {

@@ -55,6 +55,20 @@ struct ReleaseAnswerTests {
         try await test.stop()
     }
 
+    @Test func manyRequestsHavePagesAndATotal() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let hospital = network[0].party
+            let bea = try await network[0].enrol(.administrator)
+            _ = try await hospital.stamp("release", Self.administrators(2))
+            let record = try await hospital.create("Basic", #","code":{"text":"x"}"#)
+            for _ in 0..<51 { _ = try await ReleaseTests.ask("Basic/\(record)", at: hospital) }
+            let total = try await hospital.node.access.releases.all(for: bea.id).count
+            #expect(total >= 51)
+            #expect(try await bea.get("/releases").shows("Showing 1 to 50 of \(total)."))
+            #expect(try await bea.get("/releases?page=2").shows("51 to \(total) of \(total)."))
+        }
+    }
+
     /// The ledger names neither patient, so the nodes tell them from other patients.
     @Test func patientsAskAndAnswerWithoutBeingNamed() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in

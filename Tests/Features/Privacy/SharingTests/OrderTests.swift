@@ -164,9 +164,11 @@ struct OrderTests {
             try await hospital.put("Observation", "another", about("42") + plain),
             try await hospital.put("Observation", "unnamed", about("41") + plain),
         ]
+        // An attachment counts however many come before it.
+        let first = String(repeating: #"{"reference":"Condition/c"},"#, count: 300)
         let more =
-            #","reasonReference":[{"reference":"Condition/c"}],"supportingInfo":"#
-            + #"[{"reference":"DiagnosticReport/r"},{"reference":"Observation/sensitive"},"#
+            #","reasonReference":[{"reference":"Condition/c"}],"supportingInfo":[\#(first)"#
+            + #"{"reference":"DiagnosticReport/r"},{"reference":"Observation/sensitive"},"#
             + #"{"reference":"Observation/another"}]"#
         // What names a sensitive record is as sensitive, unless somebody says otherwise.
         let code =

@@ -7,8 +7,7 @@ struct CareReader: RouteHandler {
     var reader: RecordReader
     let nowMs: Int64
 
-    /// The limit on records in one list: more than a ward has in a day, and few enough to open
-    /// while the user waits.
+    /// The records in one page of a search: few enough to open while the user waits.
     static let listMax = 200
 
     static let unreadable = NodeError(
@@ -73,9 +72,9 @@ struct CareReader: RouteHandler {
         return try await named.isReplaced ? localPatient(for: named) ?? named : named
     }
 
-    /// - Parameter limit: `.max` for all matches.
+    /// All matches, unless the caller asks for only the first ones.
     func search(
-        _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
+        _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = .max
     ) async throws -> [CareRecord] {
         let pages =
             limit == .max
@@ -113,7 +112,7 @@ struct CareReader: RouteHandler {
     /// This member's records of this Patient and those merged with it. A search also finds copies.
     func ownRecords(
         _ type: String, of patient: CareRecord, _ parameters: [(name: String, value: String)],
-        atMost limit: Int = listMax
+        atMost limit: Int = .max
     ) async throws -> [CareRecord] {
         let ids = try ids(of: patient)
         return try await search(type, [("patient", patient.id)] + parameters, atMost: limit)

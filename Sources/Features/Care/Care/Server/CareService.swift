@@ -36,7 +36,7 @@ final class CareService: RecordNoticeSource {
                 parameter: "date",
                 anyOf: [DateMatch(.greaterOrEqual, lowMs: now - leadMs, highMs: now - leadMs)]),
         ]
-        let found = try reader.find("Appointment", clauses, limit: CareReader.listMax)
+        let found = try reader.find("Appointment", clauses, limit: .max)
         var notices = [Notice]()
         for stored in try await reader.readable(found.map(\.row)).versions {
             let record = try CareRecord(stored)

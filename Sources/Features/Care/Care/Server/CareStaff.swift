@@ -5,9 +5,6 @@ import Directory
 struct CareStaff: CareHandler {
     let care: CareReader
 
-    /// As many as a member's directory listing can name.
-    private static let staffMax = 10_000
-
     func person(_ reference: ReferenceView?) throws -> Identifier? {
         try reference?.identifier?.person
             ?? reference?.literal.flatMap { try records.index.people(behind: $0).first }
@@ -29,7 +26,7 @@ struct CareStaff: CareHandler {
     func people(holding roles: Set<Role>) async throws -> [(
         person: PeopleDirectory.Person, name: String
     )] {
-        try await node.access.careDirectory.choices(atMost: Self.staffMax).compactMap { choice in
+        try await node.access.careDirectory.choices().compactMap { choice in
             let parts = choice.value.split(separator: ":")
             guard parts.first == "person", let id = Identifier(hex: String(parts[1])),
                 let person = try node.people.person(id), !person.knownRoles.isDisjoint(with: roles)

@@ -104,8 +104,7 @@ struct PatientSections: CareHandler {
             [
                 ("patient", patient.id), ("status", "booked"), ("date", "ge\(since)"),
                 ("_sort", "date"),
-            ],
-            atMost: .max
+            ]
         ).map { found in
             let isManaged = care.may(CareRoles.reception) && !found.isCopy
             return WorkItem(
@@ -117,8 +116,7 @@ struct PatientSections: CareHandler {
         if care.may(CareRoles.doctors) {
             var seen: Set<String> = []
             let requests = try await care.search(
-                "ServiceRequest", RequestKind.open() + [("patient", patient.id)],
-                atMost: .max)
+                "ServiceRequest", RequestKind.open() + [("patient", patient.id)])
             // Of a requisition's requests, the one that the caller can answer.
             items += (requests.filter(RequestPage(care: care).isRecipient) + requests).filter {
                 seen.insert($0.isCopy ? $0.id : $0.requisition ?? $0.id).inserted

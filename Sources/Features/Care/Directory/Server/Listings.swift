@@ -53,8 +53,6 @@ package final class Listings: Sendable {
     /// The limits on people and on care teams in one listing.
     private static let peopleMax = 10_000
     private static let teamsMax = 2_000
-    /// The limit on people in one team.
-    private static let teamMax = 64
     /// Longer names are truncated to this size.
     private static let nameBytesMax = 128
     /// A host's name has 253 bytes at most.
@@ -283,7 +281,7 @@ package final class Listings: Sendable {
         listed.team = team.record.bytes.field
         listed.name = clipped(team.name ?? "")
         listed.status = clipped(team.status)
-        listed.people = team.people.prefix(teamMax).map(\.bytes.field)
+        listed.people = team.people.map(\.bytes.field)
         return listed
     }
 

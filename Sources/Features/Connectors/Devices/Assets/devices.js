@@ -6,13 +6,15 @@ import { locale, localized, timeZone, translatedTerm } from "./localized.js";
 const chart = document.getElementById("device-chart");
 const status = document.getElementById("device-status");
 const points = new Map();
-const POINTS_MAX = 2_000;
 const [HEIGHT, LEFT, TOP, BOTTOM] = [180, 44, 8, 24];
 const SPANS = [[localized("5 minutes"), 5], [localized("Hour"), 60], [localized("Day"), 1_440], [localized("All"), Infinity]];
 const number = new Intl.NumberFormat("en-GB", { maximumSignificantDigits: 4, useGrouping: locale === "en-GB" });
 const moment = (ms) =>
   new Date(ms).toLocaleString(locale, { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", second: "2-digit", timeZone });
 let cursor = 0;
+// How many of the newest records the reader wants, and how many the last answer was asked for.
+let wanted = 500;
+let loaded = 0;
 
 function html(name, className, ...children) {
   const node = Object.assign(document.createElement(name), { className });
@@ -32,13 +34,20 @@ span.setAttribute("aria-label", localized("Time span"));
 span.addEventListener("change", draw);
 addEventListener("resize", draw);
 
+const notice = html("span", "quiet");
+const more = html("button", "plain", localized("Open older records"));
+more.type = "button";
+more.addEventListener("click", () => { wanted = loaded * 2; });
+const older = html("p", "", notice, " ", more);
+
 function figure(all) {
   const last = all.at(-1);
   const start = Math.max(all[0].ms, last.ms - span.value * 60_000);
   const shown = all.filter((point) => point.ms >= start);
   const values = shown.flatMap((point) => [point.min ?? point.value, point.max ?? point.value]);
-  const margin = (Math.max(...values) - Math.min(...values)) * 0.15 || 1;
-  const [low, high] = [Math.min(...values) - margin, Math.max(...values) + margin];
+  const [least, most] = [values.reduce((a, b) => Math.min(a, b)), values.reduce((a, b) => Math.max(a, b))];
+  const margin = (most - least) * 0.15 || 1;
+  const [low, high] = [least - margin, most + margin];
   const [right, floor] = [chart.clientWidth - 8, HEIGHT - BOTTOM];
   const x = (ms) => right - (right - LEFT) * (last.ms - ms) / (last.ms - start || 1);
   const y = (value) => floor - (floor - TOP) * (Math.min(high, Math.max(low, value)) - low) / (high - low);
@@ -66,7 +75,7 @@ function draw() {
   if (!points.size) return;
   if (!span.isConnected) chart.before(span);
   const sorted = [...points.values()].sort((a, b) => a.ms - b.ms);
-  for (const old of sorted.splice(0, sorted.length - POINTS_MAX)) points.delete(old.id);
+  for (const old of sorted.splice(0, sorted.length - loaded)) points.delete(old.id);
   const series = new Map();
   for (const point of sorted) {
     const key = `${point.name} ${point.unit}`;
@@ -77,7 +86,9 @@ function draw() {
 }
 
 async function follow() {
-  const answer = await fetch(nodePath(`/api/v1/devices/${chart.dataset.device}/chart?after=${cursor}`)).catch(() => null);
+  const count = wanted;
+  const after = count === loaded ? cursor : 0;
+  const answer = await fetch(nodePath(`/api/v1/devices/${chart.dataset.device}/chart?after=${after}&count=${count}`)).catch(() => null);
   if (answer?.status === 401) return location.reload();
   const words = answer?.ok ? "" : localized("The chart is not up to date. Trying again.");
   if (status.textContent !== words) status.textContent = words;
@@ -85,7 +96,14 @@ async function follow() {
   const news = await answer.json();
   if (news.alerts.join(" ") !== chart.dataset.alerts) return location.reload();
   cursor = news.cursor;
+  loaded = count;
+  // Start anew, so that no line is drawn across records that were left out.
+  if (!after || news.truncated) points.clear();
   for (const point of news.points) points.set(point.id, { ...point, ms: Date.parse(point.time) });
+  if (news.truncated || points.size > count) {
+    notice.textContent = localized("These are only the newest {0} records.", count);
+    if (!older.isConnected) chart.after(older);
+  } else if (!after) older.remove();
   if (news.points.length) draw();
 }
 

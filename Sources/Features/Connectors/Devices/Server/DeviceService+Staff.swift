@@ -3,9 +3,6 @@ import DevicesParser
 
 /// What people do with devices, through their own reader.
 extension DeviceService {
-    /// Each is a record to open.
-    static let listedMax = 500
-
     func enrol(
         name: String, patient: String, keyPEM: String, policy: String, as reader: RecordReader
     )
@@ -84,16 +81,19 @@ extension DeviceService {
     }
 
     /// The Observations of a device that were written after a moment, the last written first.
-    func observations(of id: String, afterMs: Int64, as reader: RecordReader) async throws
-        -> [StoredVersion]
-    {
+    ///
+    /// - Returns: also whether there are more than the limit.
+    func observations(
+        of id: String, afterMs: Int64, atMost limit: Int, as reader: RecordReader
+    ) async throws -> (newest: [StoredVersion], hasOlder: Bool) {
         let clauses: [IndexClause] = [
             .reference(parameter: "device", anyOf: [ReferenceMatch(type: "Device", id: id)]),
             .lastUpdated(anyOf: [DateMatch(.greater, lowMs: afterMs, highMs: afterMs)]),
         ]
         let found = try reader.find(
-            "Observation", clauses, sort: .lastUpdatedDescending, limit: Self.listedMax)
-        return try await reader.opened(all: found)
+            "Observation", clauses, sort: .lastUpdatedDescending, limit: limit + 1)
+        let newest = try await reader.opened(all: Array(found.prefix(limit)))
+        return (newest, found.count > limit)
     }
 
     /// A device's open alerts that the caller may read. Not audited.

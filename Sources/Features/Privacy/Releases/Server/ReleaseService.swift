@@ -36,8 +36,6 @@ package final class ReleaseService: Sendable {
         case pending, approved, refused, expired, given
     }
 
-    /// The newest, of one answer.
-    private static let shownMax = 1_000
     /// Roles that count for a patient's own record alone.
     private static let patients = [Role.patient, .guardian].map(\.rawValue)
 
@@ -85,7 +83,7 @@ package final class ReleaseService: Sendable {
     /// What a person asked for, and what they are asked about, the newest first.
     package func all(for person: Identifier) async throws -> [Asked] {
         var all = [Asked]()
-        for (id, entry) in try state.releases() where all.count < ReleaseService.shownMax {
+        for (id, entry) in try state.releases() {
             if let asked = try await asked(id, entry, for: person) { all.append(asked) }
         }
         return all
@@ -357,11 +355,16 @@ package final class ReleaseService: Sendable {
     /// names a record is audited.
     package func all(shownTo reader: RecordReader) async throws -> [Asked] {
         let all = try await self.all(for: reader.caller.person)
-        for asked in all {
+        try noteShown(all, to: reader)
+        return all
+    }
+
+    /// Audits the requests that a list shows.
+    func noteShown(_ shown: [Asked], to reader: RecordReader) throws {
+        for asked in shown {
             audit(asked, reader)
             try asked.request?.noteRead(reader)
         }
-        return all
     }
 
     func audit(_ asked: Asked, _ reader: RecordReader) {

@@ -32,8 +32,8 @@ final class Orders: Sendable {
     ]
     /// The elements by which an order or a prescription attaches other records.
     private static let attaching = ["reasonReference", "supportingInfo", "supportingInformation"]
-    /// Most records attached to one order.
-    private static let attachedMax = 256
+    /// Attachments beyond this many go into further shares, because terms have a size limit.
+    private static let attachedPerShareMax = WireLimit.writesPerIntent
 
     init(_ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases) throws {
         self.access = access
@@ -138,7 +138,11 @@ final class Orders: Sendable {
             wanted[0].records = [row.record, patient].sorted().map { $0.bytes.field }
             if let order, !isVoid, !performers.isEmpty {
                 let attached = try await attached(to: order, found)
-                if !attached.isEmpty { wanted.append(terms(of: attached, with: found, patient)) }
+                let size = Orders.attachedPerShareMax
+                for first in stride(from: 0, to: attached.count, by: size) {
+                    let part = Array(attached[first...].prefix(size))
+                    wanted.append(terms(of: part, with: found, patient))
+                }
             }
         }
         for id in earlier {
@@ -221,7 +225,7 @@ final class Orders: Sendable {
             return one
         }
         var all: Set<Identifier> = []
-        for text in texts.prefix(Orders.attachedMax) {
+        for text in texts {
             guard case .relative(let type, let id, _) = ReferenceTarget(text),
                 // Another order goes only to its own performer, but a referral may attach
                 // prescriptions.

@@ -83,7 +83,8 @@ struct VisitPage: CareHandler {
             essentials = try await Essentials(of: patient, care)
         }
         for (type, title) in Self.visitParts {
-            var found = try await care.search(type, [("encounter", visit.reference)])
+            var found = try await care.search(
+                type, [("encounter", visit.reference)], atMost: CareReader.listMax)
             let isCut = found.count == CareReader.listMax
             for diagnosis in type == "Condition" ? visit.json.items("diagnosis") : [] {
                 guard let known = try await care.resolve(diagnosis.reference("condition")?.literal),

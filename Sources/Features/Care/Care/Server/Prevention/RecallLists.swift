@@ -15,7 +15,7 @@ struct RecallLists: CareHandler {
     func recallsPage() async throws -> Response {
         try requireNoQuery()
         let lists = try await care.search(
-            "Group", [("code", Self.recallSystem + "|recall")], atMost: .max
+            "Group", [("code", Self.recallSystem + "|recall")]
         ).filter { $0.json["active"]?.bool != false }
         let fields = [
             Field("name", localized("Name of a new list"), isRequired: true),

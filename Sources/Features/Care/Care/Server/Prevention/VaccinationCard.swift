@@ -38,8 +38,7 @@ struct VaccinationCard {
         self.born = born
         today = care.dayNumber
         doses = try await care.search(
-            "Immunization", [("patient", patient.id), ("status", "completed"), ("_sort", "date")],
-            atMost: .max
+            "Immunization", [("patient", patient.id), ("status", "completed"), ("_sort", "date")]
         ).map { record in
             let codes = record.json.codes("vaccineCode", in: Vaccine.cvx)
             return Dose(

@@ -72,16 +72,19 @@ struct DeviceHandler: RouteHandler {
         guard let after = Int64(try parameters.value("after") ?? "0"), after >= 0 else {
             throw NodeError(.badRequest, "after must be the cursor of an earlier answer")
         }
+        guard let count = Int32(try parameters.value("count") ?? "\(DeviceChart.countUsual)"),
+            count > 0
+        else { throw NodeError(.badRequest, "count must be a number from 1") }
         let id = call.argument(0)
         let reader = try reader
         // A page that polls the chart causes audit events only for new readings.
         if after == 0 { _ = try await node.devices.read(id, as: reader) }
-        let found = try await node.devices.observations(
-            of: id, afterMs: min(after, Int64.max / 2), as: reader)
+        let (found, hasOlder) = try await node.devices.observations(
+            of: id, afterMs: min(after, Int64.max / 2), atMost: Int(count), as: reader)
         let alerts = try node.devices.openAlerts(of: id, as: reader).map(\.row.fhirID)
         return DeviceChart(
             points: try found.compactMap { try $0.chartPoint }, alerts: alerts,
-            cursor: found.map(\.row.lastUpdatedMs).max() ?? max(after, 1))
+            cursor: found.map(\.row.lastUpdatedMs).max() ?? max(after, 1), truncated: hasOlder)
     }
 
     func acknowledge() async throws -> DeviceAlert {

@@ -59,12 +59,16 @@ extension DevicesFeature: EndpointProvider {
         .json(
             DeviceRoutes.chart, name: "deviceChart", permission: readers,
             traits: [.onRecords, .stream],
-            summary: "The numbers among a device's last 500 Observations, and the ids of its "
-                + "open alerts.",
+            summary: "The numbers among a device's newest Observations, and the ids of its "
+                + "open alerts. `truncated` says that there are older ones.",
             query: [
                 .init(
                     name: "after", summary: "An earlier cursor: only what was written since.",
-                    schema: APISchema.count)
+                    schema: APISchema.count),
+                .init(
+                    name: "count",
+                    summary: "The most Observations to read; \(DeviceChart.countUsual) by default.",
+                    schema: APISchema.count),
             ],
             problems: [404, 410]
         ) { try await DeviceHandler($0).deviceChart() },

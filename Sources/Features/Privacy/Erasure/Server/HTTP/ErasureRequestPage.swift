@@ -91,8 +91,7 @@ extension ErasureHandler {
                 .reference(parameter: link, anyOf: named), .subject(anyOf: subjects),
                 .token(parameter: mark, anyOf: [.system("urn:cairn:correction")]), CopyMark.absent,
             ]
-            let query = IndexQuery(
-                type: type, clauses: clauses, limit: ErasureContractCommand.recordsMax)
+            let query = IndexQuery(type: type, clauses: clauses, limit: .max)
             found += try records.index.rows(query, in: reader.scope).map(\.row)
         }
         return found

@@ -6,7 +6,8 @@ struct ReleaseHandler: RouteHandler {
     let context: RouteContext
 
     func list() async throws -> ReleaseList {
-        ReleaseList(releases: try await requests().map(ListedRelease.init))
+        let all = try await reader.access.releases.all(shownTo: reader)
+        return ReleaseList(releases: try await described(all).map(ListedRelease.init))
     }
 
     /// Stores the terms of a request that the caller is about to sign.
@@ -32,12 +33,15 @@ struct ReleaseHandler: RouteHandler {
 
     /// The console's page. Requests that await the caller's answer come first.
     func requestsPage() async throws -> Response {
-        try requireNoQuery()
+        try parameters.requireOnly(["page"])
         let stamping = try Stamping(handlers.ledgerPerson(call), node)
-        let requests = try await requests()
-        let sorted = requests.filter(\.asked.awaitsYou) + requests.filter { !$0.asked.awaitsYou }
+        let reader = try reader
+        let all = try await reader.access.releases.all(for: reader.caller.person)
+        let shown = try listPage(of: all.filter(\.awaitsYou) + all.filter { !$0.awaitsYou })
+        try reader.access.releases.noteShown(shown.rows, to: reader)
+        let requests = try await described(shown.rows)
         let lead =
-            sorted.isEmpty
+            requests.isEmpty
             ? localized(
                 "You have no release requests. Requests that need your approval appear here.")
             : localized(
@@ -53,19 +57,20 @@ struct ReleaseHandler: RouteHandler {
                 html.paragraph(lead, style: "lead")
                 policy?(&html)
                 html.element("ul", [("id", "asked"), ("class", "people")]) { html in
-                    for request in sorted { request.write(to: &html) }
+                    for request in requests { request.write(to: &html) }
                 }
+                html.pager(shown.page, at: "/releases")
                 html.element("p", [("role", "status"), ("id", "state")], "")
                 stamping.write(&html)
                 html.script("releases.js")
             })
     }
 
-    /// The requests that the caller made or may answer.
-    private func requests() async throws -> [FileRequest] {
+    /// Requests with the names of their people and records.
+    private func described(_ all: [ReleaseService.Asked]) async throws -> [FileRequest] {
         let names = ReleaseNames(context: context)
         var requests: [FileRequest] = []
-        for asked in try await reader.access.releases.all(shownTo: reader) {
+        for asked in all {
             var request = try await names.described(asked)
             request.patient = try await names.patient(in: asked)
             if let found = asked.told?.found, found.row.type != "Patient" {
