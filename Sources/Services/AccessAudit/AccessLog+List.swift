@@ -1,3 +1,4 @@
+import ChainStore
 package import LedgerCore
 import NodeSupport
 
@@ -75,6 +76,12 @@ extension AccessLog {
             _ key: [UInt8], _ ordinal: UInt64
         ) throws -> (bytes: [UInt8], receipt: WireAccessReceipt) {
             let place = try map.place(of: key, ordinal)
+            return try read(at: place)
+        }
+
+        mutating func read(
+            at place: (batch: ChainPosition, index: Int)
+        ) throws -> (bytes: [UInt8], receipt: WireAccessReceipt) {
             let batch = try last?.position == place.batch ? last : journal.batch(at: place.batch)
             last = batch
             guard let batch, place.index < batch.receipts.count else {

@@ -1,9 +1,11 @@
 package import ChainStore
+import KeyValue
 package import LedgerCore
 import NodeSupport
 
 /// The Merkle map over a node's audit events: each subject's event count and hash chain, and each
-/// event's position in the journal, from which the map is derived.
+/// event's position in the journal, from which the map is derived. Outside the Merkle tree, it also
+/// lists each subject's events by `EventGroup`.
 ///
 /// It reuses the ledger's state store, where a block is a *fold*: a run of batches added together.
 package struct AccessMap: Sendable {
@@ -40,6 +42,8 @@ package struct AccessMap: Sendable {
     private static let historyFolds: UInt64 = 1_024
     /// Folds between prunes and flushes; a start refolds whatever was not flushed.
     private static let careFolds: UInt64 = 64
+    /// The level of the one tile that holds `firstGrouped`. Batches are at level 0.
+    private static let groupedLevel: UInt8 = 1
 
     package init(_ store: any LedgerStore) { self.store = store }
 
@@ -83,6 +87,10 @@ package struct AccessMap: Sendable {
         var commit = LedgerCommit(
             height: fold, head: [],
             block: BlockPlace(position: first.position, firstLeaf: firstReceipt.number))
+        if try firstGrouped == nil {
+            commit.tiles.append(
+                (AccessMap.groupedLevel, 0, LedgerEntry.blockKey(firstReceipt.number)))
+        }
         var subjects = [ByteKey: Chain]()
         for batch in batches {
             guard batch.number == head.batch + 1, let start = batch.receipts.first else {
@@ -93,16 +101,19 @@ package struct AccessMap: Sendable {
                 (0, batch.number, AccessMap.bytes(batch.position, start.number)))
             for (index, receipt) in batch.receipts.enumerated() {
                 let (keys, digest) = try receipt.chainEntry()
+                let place = TransactionPlace(
+                    height: batch.number, index: UInt32(index), leaf: receipt.number)
                 for key in keys {
                     let subject = try subjects[ByteKey(key)] ?? Chain(access(of: key))
                     if subject.isUnchanged { subjects[ByteKey(key)] = subject }
                     subject.add(digest)
-                    commit.transactions.append(
-                        (
-                            AccessMap.name(key, subject.count),
-                            TransactionPlace(
-                                height: batch.number, index: UInt32(index), leaf: receipt.number)
-                        ))
+                    commit.transactions.append((AccessMap.name(key, subject.count), place))
+                }
+                let group = try EventGroup(receipt)
+                if group != .ordinary,
+                    let name = Digest(AccessMap.name(keys[0], in: group, receipt.number))
+                {
+                    commit.transactions.append((name, place))
                 }
                 head.receipts = receipt.number
             }
@@ -157,12 +168,54 @@ package struct AccessMap: Sendable {
     package func place(
         of key: [UInt8], _ ordinal: UInt64
     ) throws -> (batch: ChainPosition, index: Int) {
+        try place(row(of: key, ordinal))
+    }
+
+    /// The batch and index of a subject's newest event in a group, among those with a lower event
+    /// number. It finds no ordinary event, and none that `ungrouped` counts.
+    func place(
+        of key: [UInt8], in group: EventGroup, before number: UInt64
+    ) throws -> (batch: ChainPosition, index: Int)? {
+        guard number > 0 else { return nil }
+        let start = AccessMap.name(key, in: group, number - 1)
+        let list = start.dropLast(MemoryLayout<UInt64>.size)
+        var found: TransactionPlace?
+        try store.forEach(.transaction, from: start) { name, value in
+            if name.starts(with: list) { found = try LedgerEntry.transactionPlace(value) }
+            return .stop
+        }
+        return try found.map { try place($0) }
+    }
+
+    /// How many of a subject's first events are in no group's list, because a release up to 0.8.0
+    /// folded them. Rebuilding the map for them would take hours.
+    func ungrouped(of key: [UInt8]) throws -> UInt64 {
+        let first = try firstGrouped ?? .max
+        guard first > 1 else { return 0 }
+        let count = try access(of: key).count
+        return try bisect(from: 0, below: count) { try row(of: key, $0 + 1).leaf >= first }
+    }
+
+    /// The number of the first event that was listed by its group; `nil` if none was yet.
+    private var firstGrouped: UInt64? {
+        get throws {
+            try store.tile(level: AccessMap.groupedLevel, index: 0).map {
+                AccessMap.number($0[...])
+            }
+        }
+    }
+
+    private func row(of key: [UInt8], _ ordinal: UInt64) throws -> TransactionPlace {
         guard
-            let place = try store.transaction(AccessMap.name(key, ordinal))
-                ?? store.transaction(AccessMap.hashedName(key, ordinal)),
-            let batch = try batch(place.height)
+            let row = try store.transaction(AccessMap.name(key, ordinal))
+                ?? store.transaction(AccessMap.hashedName(key, ordinal))
         else { throw AccessMap.damaged }
-        return (batch.position, Int(place.index))
+        return row
+    }
+
+    private func place(_ row: TransactionPlace) throws -> (batch: ChainPosition, index: Int) {
+        guard let batch = try batch(row.height) else { throw AccessMap.damaged }
+        return (batch.position, Int(row.index))
     }
 
     /// The batch containing an event number; `nil` if there is none yet.
@@ -213,6 +266,11 @@ package struct AccessMap: Sendable {
     private static func name(_ key: [UInt8], _ ordinal: UInt64) -> Digest {
         let name = withUnsafeBytes(of: (0 as UInt64, ordinal.bigEndian)) { key + $0 }
         return Digest(name) ?? hashedName(key, ordinal)
+    }
+
+    /// The key of an event's row in the list of its group, where the newest comes first.
+    private static func name(_ key: [UInt8], in group: EventGroup, _ number: UInt64) -> [UInt8] {
+        key + LedgerEntry.blockKey(group.rawValue) + LedgerEntry.blockKey(~number)
     }
 
     /// The key of a row that releases up to 0.6.0 wrote.

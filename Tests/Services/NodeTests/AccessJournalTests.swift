@@ -3,6 +3,7 @@ import ChainStore
 import Crypto
 import DiskTestSupport
 import Glibc
+import KeyValue
 import LedgerCore
 import NodeSupport
 @testable import NodeTestSupport
@@ -193,6 +194,61 @@ import struct LedgerCore.Digest
         commit.transactions = [(name, TransactionPlace(height: 1, index: 2, leaf: 3))]
         try store.commit(commit)
         #expect(try map.place(of: key, 1).index == 2)
+    }
+
+    /// - Parameter earlier: how many of the batches a release without groups has folded.
+    @Test(arguments: [0, 4, 10])
+    func eachRareEventIsListedOrCountedAsUngrouped(earlier: Int) throws {
+        let journal = try Self.open(SimulatedDisk())
+        var random = SystemRandomNumberGenerator()
+        let subjects = (0..<2).map { _ in Identifier(using: &random) }
+        for subject in subjects.flatMap({ Array(repeating: $0, count: 5) }) {
+            var events = Self.receipts(4, subject: subject)
+            events[1].rule = "emergency"
+            events[2].kind = "refusal"
+            try journal.append(events)
+        }
+        let batches = try #require(journal.takeRecent(after: 0))
+        var store = MemoryLedgerStore()
+        try AccessMap(store).fold(Array(batches.prefix(earlier)))
+        store = try Self.withoutGroups(store)
+        let map = AccessMap(store)
+        try map.fold(Array(batches.dropFirst(earlier)))
+
+        let events = try batches.flatMap(\.receipts).map { try $0.receipt }
+        var reader = AccessLog.Reader(journal: journal, map: map)
+        for subject in subjects {
+            let all = events.filter { Identifier($0.subject) == subject }
+            let ungrouped = Int(try map.ungrouped(of: subject.bytes))
+            #expect(ungrouped == all.count { $0.number <= UInt64(4 * earlier) })
+            for group in [EventGroup.notable, .refusal] {
+                var listed = [UInt64]()
+                while let place = try map.place(
+                    of: subject.bytes, in: group, before: listed.last ?? .max)
+                {
+                    listed.append(try reader.read(at: place).receipt.number)
+                }
+                let expected = all.dropFirst(ungrouped).filter { EventGroup($0) == group }
+                #expect(listed == Array(expected.map(\.number).reversed()))
+                #expect(listed.count == 5 - ungrouped / 4)
+            }
+        }
+    }
+
+    /// A map's store as 0.8.0 would have written it.
+    private static func withoutGroups(_ store: MemoryLedgerStore) throws -> MemoryLedgerStore {
+        var rows = [LedgerRow]()
+        for kind in LedgerKind.allCases where kind != .head {
+            try store.forEach(kind, from: []) { key, value in
+                let isOfGroups =
+                    (kind == .tile && key[0] != 0) || (kind == .transaction && key[23] != 0)
+                if !isOfGroups { rows.append(LedgerRow(kind, key, value)) }
+                return .continue
+            }
+        }
+        let earlier = MemoryLedgerStore()
+        try earlier.load(rows, head: store.head())
+        return earlier
     }
 
     /// After a crash the map meets each root again that the ledger may have taken meanwhile.

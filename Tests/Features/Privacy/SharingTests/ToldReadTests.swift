@@ -248,6 +248,32 @@ struct ToldReadTests {
         try await test.stop()
     }
 
+    @Test func ordinaryReadsHideNoOtherNotice() async throws {
+        let folder = try TestFolder()
+        let test = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
+        let access = test.node.access
+        let patient = try await SharingParty(test.node, test.caller).create("Patient")
+        let subject = try required(test.node.records.index.subject(of: patient))
+        let staff = AccessRequest(test.caller, purpose: .treat, workstation: "test")
+        let read = AccessNote(.opening, of: subject, nil)
+        var breakGlass = read
+        breakGlass.step = .emergency
+        let rare = [AccessNote(.erasure, of: subject, nil), AccessNote(.refusal, of: subject, nil)]
+        try await access.log.keep(staff, [breakGlass] + rare)
+        for _ in 0..<3 { try await access.log.keep(staff, Array(repeating: read, count: 200)) }
+
+        var ada = AccessRequest(test.caller, purpose: .patrqt, workstation: "test")
+        ada.own = [subject]
+        let kinds = try await access.notices(for: ada, sinceMs: nil).map(\.kind)
+        #expect(kinds.count { $0 == .read } == AccessControl.noticesMax)
+        for kind in [Notice.Kind.emergency, .erased, .refused, .more] {
+            #expect(kinds.count { $0 == kind } == 1)
+        }
+        let onHome = try await access.notices(for: ada, sinceMs: nil, latestMax: 0).map(\.kind)
+        #expect(onHome.contains(.emergency) && !onHome.contains(.read))
+        try await test.stop()
+    }
+
     /// A user at another member fills the quota with refused requests, and then exports a file.
     @Test func refusalsDoNotUseTheQuotaForSuccessfulReads() async throws {
         let folder = try TestFolder()

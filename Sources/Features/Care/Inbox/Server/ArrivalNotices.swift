@@ -98,20 +98,20 @@ package struct NoticeReader: Sendable {
     package init(_ reader: RecordReader) { self.reader = reader }
 
     /// What concerns the caller, the newest first.
-    package func notices(sinceMs: UInt64?, writesMax: Int = AccessControl.noticesMax) async throws
+    package func notices(sinceMs: UInt64?, latestMax: Int = AccessControl.noticesMax) async throws
         -> [Notice]
     {
-        let notices = try await unaudited(sinceMs: sinceMs, writesMax: writesMax)
+        let notices = try await unaudited(sinceMs: sinceMs, latestMax: latestMax)
         try note(told: notices)
         return notices
     }
 
     /// The same for a page, which MUST pass those that it shows to `note(told:)`.
-    func unaudited(sinceMs: UInt64?, writesMax: Int) async throws -> [Notice] {
+    func unaudited(sinceMs: UInt64?, latestMax: Int) async throws -> [Notice] {
         let sourced = try await reader.access.sourcedNotices(
             for: reader, upTo: reader.access.clock())
         return try await reader.access.notices(
-            for: reader.request, sinceMs: sinceMs, with: sourced, writesMax: writesMax)
+            for: reader.request, sinceMs: sinceMs, with: sourced, latestMax: latestMax)
     }
 
     /// The same for notices on their way into a live stream: returns once the audit is durable.

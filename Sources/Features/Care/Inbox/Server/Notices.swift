@@ -15,15 +15,13 @@ extension AccessControl {
     /// The latest events of a kind that can be very frequent, and whether there were more.
     typealias Latest = (notices: [Notice], hasMore: Bool)
 
-    /// The limit on the notices of reads, and on those of writes, for each patient.
+    /// The limit for each patient on the notices of ordinary reads, of refusals and of writes.
     package static let noticesMax = 500
     /// The limit on read notices for reads at one other member or by its people.
     private static let othersMax = 100
     /// How many of a patient's audit events are scanned for read notices: more than another member
     /// produces in 30 days.
     private static let lookedMax = 12_000
-    /// Audit events that are read at once, and so the most that are read from before the period.
-    private static let eventsAtOnce = 25
     /// How far back notices go by default.
     private static let noticesMs = Duration.days(30).ms
 
@@ -36,10 +34,10 @@ extension AccessControl {
     ///   - request: includes the patients whom the caller is or acts for.
     ///   - sinceMs: older notices are left out unless they await the caller's action.
     ///   - sourced: the notices of each `RecordNoticeSource`.
-    ///   - writesMax: how many of each patient's writes to tell of; 0 for none.
+    ///   - latestMax: how many of each patient's ordinary reads, refusals and writes to tell of.
     package func notices(
         for request: AccessRequest, sinceMs: UInt64?, with sourced: [Notice] = [],
-        writesMax: Int = AccessControl.noticesMax
+        latestMax: Int = AccessControl.noticesMax
     ) async throws -> [Notice] {
         let now = clock()
         let since = sinceMs ?? now - min(now, AccessControl.noticesMs)
@@ -59,10 +57,17 @@ extension AccessControl {
             }
         }
         for subject in request.own {
-            latest.append(try readNotices(about: subject, to: request, sinceMs: since))
-            guard writesMax > 0 else { continue }
             latest.append(
-                try writeNotices(about: subject, to: request, sinceMs: since, atMost: writesMax))
+                try eventNotices(
+                    .notable, about: subject, to: request, sinceMs: since, atMost: .max))
+            guard latestMax > 0 else { continue }
+            for group in [EventGroup.ordinary, .refusal] {
+                latest.append(
+                    try eventNotices(
+                        group, about: subject, to: request, sinceMs: since, atMost: latestMax))
+            }
+            latest.append(
+                try writeNotices(about: subject, to: request, sinceMs: since, atMost: latestMax))
         }
         notices += latest.flatMap(\.notices)
         if latest.contains(where: \.hasMore) {
@@ -173,46 +178,43 @@ extension AccessControl {
         }
     }
 
-    /// Notices of who read a patient's records.
-    private func readNotices(
-        about subject: Identifier, to request: AccessRequest, sinceMs: UInt64
+    /// The notices of one group of a patient's audit events.
+    private func eventNotices(
+        _ group: EventGroup, about subject: Identifier, to request: AccessRequest, sinceMs: UInt64,
+        atMost count: Int
     ) throws -> Latest {
         let classes = request.unseen[subject, default: .none]
         let person = request.caller.person
         let isOwn = try isPatient(person, subject)
-        var reads = [Notice]()
-        var hasMore = false
+        // A legally required read from before the period may have become visible in it.
+        let delayMs = try group == .notable ? longestDelayMs() : 0
+        var latest: Latest = ([], false)
         var others = [Identifier: Int]()
         var looked = 0
-        var before = UInt64?.none
-        var oldestMs = UInt64.zero
-        // A read from before the period may have become visible in it.
-        let delayMs = try longestDelayMs()
-        // Page through the log: the patient's own reads, which produce no notice, lie between the
-        // others.
-        repeat {
-            let page = try log.receipts(
-                of: subject, newest: AccessControl.eventsAtOnce, before: before)
-            for receipt in page.receipts {
-                guard let notice = try notice(receipt, to: person, isOwn: isOwn, hiding: classes)
-                else { continue }
-                if let other = Identifier(receipt.member), other != member,
-                    notice.kind != .emergency
-                {
-                    others[other, default: 0] += 1
-                    guard others[other, default: 0] <= AccessControl.othersMax else {
-                        hasMore = hasMore || notice.atMs >= sinceMs
-                        continue
-                    }
-                }
-                reads.append(notice)
+        try log.forEach(group, of: subject, sinceMs: sinceMs - min(sinceMs, delayMs)) { event in
+            looked += 1
+            guard group == .notable || looked <= AccessControl.lookedMax else {
+                latest.hasMore = true
+                return false
             }
-            looked += page.receipts.count
-            before = page.nextBefore
-            oldestMs = page.receipts.last?.atMs ?? 0
-        } while before != nil && oldestMs + delayMs >= sinceMs
-            && reads.count < AccessControl.noticesMax && looked < AccessControl.lookedMax
-        return (reads, hasMore || before != nil && oldestMs >= sinceMs)
+            guard let found = try notice(event, to: person, isOwn: isOwn, hiding: classes),
+                found.atMs >= sinceMs
+            else { return true }
+            guard latest.notices.count < count else {
+                latest.hasMore = true
+                return false
+            }
+            if let other = Identifier(event.member), other != member, found.kind != .emergency {
+                others[other, default: 0] += 1
+                guard others[other, default: 0] <= AccessControl.othersMax else {
+                    latest.hasMore = true
+                    return true
+                }
+            }
+            latest.notices.append(found)
+            return true
+        }
+        return latest
     }
 
     /// Notices of which of a patient's records were written.

@@ -6,14 +6,14 @@ import CairnKit
 extension InboxHandler {
     /// Of one page. A line opens only its patient's name.
     private static let linesMax = 200
-    /// All writes make one line, so few are counted.
-    private static let writesMax = 50
+    /// All reads make one line, as do all refusals and all writes, so few are counted.
+    private static let latestMax = 50
 
     func ownInbox() async throws -> Response {
         try parameters.requireOnly(["page"])
         let reader = try reader
         let notices = try await NoticeReader(reader).unaudited(
-            sinceMs: nil, writesMax: Self.writesMax)
+            sinceMs: nil, latestMax: Self.latestMax)
         let all = try InboxLine.all(notices, node.access.recordNoticeSources) {
             try address(ofRecord: $0)
         }

@@ -163,7 +163,7 @@ extension HomeHandler {
     private func notices() async throws -> [WorkItem] {
         var seen = Set<String>()
         return try await NoticeReader(reader).notices(
-            sinceMs: UInt64(clamping: nowMs - Self.recentMs), writesMax: 0
+            sinceMs: UInt64(clamping: nowMs - Self.recentMs), latestMax: 0
         ).compactMap {
             notice in
             let path =
