@@ -177,6 +177,27 @@ import Testing
         }
     }
 
+    @Test func aSearchThatMayNamePatientsAuditsThoseWhomNoPageLists() async throws {
+        try await Clinic.with { clinic in
+            let ids = (0..<300).map { "p\($0)" }
+            try await clinic.putAll(
+                ids.map { ("Patient", $0, #","gender":"other","deceasedBoolean":\#($0 == "p0")"#) })
+            let form = [
+                "name": "All", "with": "Patient?gender=other", "without": "HbA1c", "months": "6",
+            ]
+            let list = try await clinic.nurse.save("/care/recalls", form)
+            #expect(try await clinic.nurse.get(list).shows("1 to 100 of 299."))
+            let access = clinic.site.node.access
+            for id in ids {
+                let found = try access.records.index.found(type: "Patient", fhirID: id)
+                let subject = try #require(found?.data.subject)
+                let events = try access.log.receipts(of: subject, newest: 9).receipts
+                let readers = events.compactMap { Identifier($0.person) }
+                #expect(readers.contains(clinic.nurse.id), "\(id)")
+            }
+        }
+    }
+
     @Test func aChartDoesNotWaitForAManufacturer() async throws {
         try await TestNetwork.with(["Clinic", "Maker", "Hospital"]) { net in
             _ = try await (

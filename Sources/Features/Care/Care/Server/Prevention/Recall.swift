@@ -55,16 +55,20 @@ struct Recall {
         let candidates = try await findings(of: wanted, standingFor: group)
         let tests = try await findings(of: done)
         findsNobody = candidates.bySubject.isEmpty
-        // A search can name so many patients, and the total then tells something about each.
-        let mayBeNamed = candidates.bySubject.count <= SearchCriterion.termsMax
+        // A diagnosis's codes name nobody, so they give a count across patients. Words and other
+        // searches may, and then a total tells about somebody whom no page lists.
+        for found in candidates.bySubject.values.compactMap(\.first)
+        where group == nil || candidates.judged[found.row.record] != .coded {
+            _ = try reader.authorize(.listing, found)
+        }
         let people = try await people(candidates.bySubject.keys.compactMap(\.self))
         for (subject, person) in people {
             guard let cause = try await best(of: candidates, about: [subject]),
                 cause.match <= causes[person.patient]?.match ?? .other
             else { continue }
-            if mayBeNamed { _ = try reader.authorize(.listing, cause.found) }
             if let test = try await best(of: tests, about: person.subjects) {
-                // Her absence from the list reveals it.
+                // The second search may name her, and then her absence reveals both records.
+                _ = try reader.authorize(.listing, cause.found)
                 _ = try reader.authorize(.listing, test.found)
             } else {
                 causes[person.patient] = cause
