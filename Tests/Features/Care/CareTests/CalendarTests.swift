@@ -96,15 +96,20 @@ extension Clinic {
             }
             try await clinic.putAll(all)
             let path = "/care/schedule?week=\(clinic.doctor.id)&day="
+            func listed(on page: TestReply) -> [Int] {
+                page.text.matches(of: /href="\/care\/appointments\/a(\d+)"/)
+                    .compactMap { Int($0.1) }.sorted()
+            }
             for (day, numbers, other) in [
                 (days[0], 0..<120, days[3]), (days[3], 40..<160, days[0]),
             ] {
                 let page = try await clinic.clerk.get(path + day)
-                let listed = page.text.matches(of: /href="\/care\/appointments\/a(\d+)"/)
-                    .compactMap { Int($0.1) }
-                #expect(listed.sorted() == Array(numbers))
-                #expect(page.shows("too full", "day=\(other)&amp;week="))
+                #expect(listed(on: page) == Array(numbers))
+                #expect(page.shows("too full", "day=\(other)&amp;week=", "&amp;whole=1"))
             }
+            let whole = try await clinic.clerk.get(path + days[3] + "&whole=1")
+            #expect(listed(on: whole) == Array(0..<160))
+            #expect(whole.shows("&amp;whole=1") && !whole.shows("too full"))
             #expect(try await !clinic.clerk.get(path + "2090-03-08").shows("too full"))
         }
     }

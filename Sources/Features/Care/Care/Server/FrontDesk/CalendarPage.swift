@@ -11,10 +11,20 @@ struct CalendarPage: CareHandler {
         let person: Identifier?
         /// The appointment for which a free slot is chosen, and its version when that began.
         let move: (record: CareRecord, version: UInt32)?
+        /// Whether a week has all its days, however full they are.
+        var isWhole: Bool
 
         /// The parameters that every link keeps.
         var kept: [(name: String, value: String)] {
-            move.map { [("move", $0.record.id), ("version", "\($0.version)")] } ?? []
+            let whole: [(name: String, value: String)] = isWhole ? [("whole", "1")] : []
+            guard let move else { return whole }
+            return [("move", move.record.id), ("version", "\(move.version)")] + whole
+        }
+
+        /// The days of its week, from Monday.
+        var week: [LocalTime] {
+            let monday = day.adding(.days(-((day.date.weekday + 6) % 7)))
+            return (0..<7).map { monday.adding(.days($0)) }
         }
 
         var moveForm: String? {
@@ -30,7 +40,7 @@ struct CalendarPage: CareHandler {
         }
     }
 
-    /// The appointments of a week that are shown at once. Each opens two records.
+    /// The appointments of a week that are shown unless all are asked for. Each opens two records.
     private static let weekMax = 150
 
     /// From Sunday.
@@ -89,7 +99,7 @@ struct CalendarPage: CareHandler {
     /// A move without a day begins at the week of the appointment's clinician.
     private func requestedView(today: String) async throws -> View {
         let parameters = try parameters
-        try parameters.requireOnly(["day", "week", "move", "version"])
+        try parameters.requireOnly(["day", "week", "whole", "move", "version"])
         var day = parameters.value("day") ?? ""
         var person = parameters.value("week").flatMap { Identifier(hex: $0) }
         var move: (record: CareRecord, version: UInt32)?
@@ -110,7 +120,8 @@ struct CalendarPage: CareHandler {
                 .badRequest, translatable("day is not a date"),
                 hint: translatable("use a date such as 2027-03-01"))
         }
-        return View(day: start, person: person, move: move)
+        let isWhole = parameters.value("whole") != nil
+        return View(day: start, person: person, move: move, isWhole: isWhole)
     }
 
     static func dayTitle(_ time: LocalTime) -> String {
@@ -156,10 +167,14 @@ struct CalendarPage: CareHandler {
 
     private static func links(to days: [LocalTime], _ view: View, _ html: inout HTML) {
         guard !days.isEmpty else { return }
+        var whole = view
+        whole.isWhole = true
+        let wholePath = whole.path(view.day.day, week: view.person)
         html.paragraph(
             localized("This week is too full to show at once. Its other days:"), style: "quiet")
         html.element("p", [("class", "buttons")]) { html in
             for day in days { html.link(dayTitle(day), view.path(day.day, week: view.person)) }
+            html.linkButton("\(dayTitle(view.week[0])) – \(dayTitle(view.week[6]))", wholePath)
         }
     }
 
@@ -167,8 +182,8 @@ struct CalendarPage: CareHandler {
     /// before the chosen one, and then its last ones.
     private func chooseDays(for view: View) throws -> (shown: [LocalTime], others: [LocalTime]) {
         guard let person = view.person else { return ([view.day], []) }
-        let monday = view.day.adding(.days(-((view.day.date.weekday + 6) % 7)))
-        let week = (0..<7).map { monday.adding(.days($0)) }
+        let week = view.week
+        guard !view.isWhole else { return (week, []) }
         let starts = try Agenda.starts(in: span(of: week), of: person, care)
         var days = week
         while days.count > 1 {
