@@ -17,6 +17,7 @@ package enum AuditReportsFeature: NodeFeature, NoticeKindProvider, StoreOwner {
         context.services.add(
             try AccessLimits(context), as: (any AccessRuleSource).self, (any ReceiverPolicy).self,
             (any RecordNoticeSource).self, (any ShareSuspender).self)
-        context.services.add(try ReadReview(context), as: (any BackgroundWorker).self)
+        context.services.add(
+            try ReadReview(context), as: (any BackgroundWorker).self, (any ClosableService).self)
     }
 }

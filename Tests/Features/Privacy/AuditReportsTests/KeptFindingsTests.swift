@@ -109,7 +109,35 @@ import Testing
         let backlog = try await again.node.services[ReadReview.self].withProgress { $0.backlog }
         #expect(backlog == 3 + InsiderReport.namedMax)
         #expect(try await again.node.insiderReport(sinceMs: 0) == report)
+        // A crash now would leave nothing that could be out of date.
+        let store = try FeatureStore<ReviewProgress.Saved>(
+            ReadReview.declaration, in: again.node.services[FeatureStores.self])
+        #expect(try store.names().isEmpty)
         try await again.stop()
+        #expect(try store.names().count == 1)
+    }
+
+    @Test func aRepeatedReadOnTheTeamOpensNoRecordUntilThePatientChanges() async throws {
+        let folder = try TestFolder()
+        let test = try await TestNode(folder.path)
+        let hospital = try SharingParty(test.node, test.caller)
+        try await hospital.put("Patient", "41")
+        let subject = try test.node.subject(ofPatient: "41")
+        let nurse = try await Speaking(.nurse, at: hospital)
+        // Background work is counted too, so the least of some tries is taken.
+        var least = Int.max
+        for _ in 0..<10 {
+            let before = try test.node.workCounts()
+            try await read(subject, by: nurse.caller, at: test, step: .relationship)
+            #expect(try await test.node.insiderReport(sinceMs: 0).isEmpty)
+            least = min(least, try (test.node.workCounts() - before).openedVersions)
+        }
+        #expect(least == 0)
+
+        try await hospital.put("Patient", "41", Self.famous)
+        let report = try await test.node.insiderReport(sinceMs: 0)
+        #expect(report.map(\.reasons) == [[.publicPerson]])
+        try await test.stop()
     }
 
     /// A stranger and a nurse on duty read a public figure's chart.

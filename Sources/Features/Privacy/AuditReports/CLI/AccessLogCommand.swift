@@ -179,6 +179,8 @@ struct AccessReportCommand: RouteCommand {
             """, examples: "--days 30")
 
     @Option(help: "The number of days to cover, up to 31.") var days = 7
+    @Option(help: "How many of the newest chart openings to list; 50 by default.")
+    var openings: Int?
 
     func validate() throws {
         guard (1...31).contains(days) else {
@@ -187,12 +189,12 @@ struct AccessReportCommand: RouteCommand {
     }
 
     func call() throws -> PrintedCall {
-        try ReadReport.route.call(query: ["days": "\(days)", "openings": "\(Int32.max)"]).printing(
-            nothing: "no reads to review"
-        ) { report in
-            report.reads.map(Self.line) + (report.openings ?? []).map(\.line)
-                + (report.failedLogIns ?? []).map(\.line) + report.omissions
-        }
+        // Nodes up to 0.8.0 refuse `openings`.
+        try ReadReport.route.call(query: ["days": "\(days)", "openings": openings.map { "\($0)" }])
+            .printing(nothing: "no reads to review") { report in
+                report.reads.map(Self.line) + (report.openings ?? []).map(\.line)
+                    + (report.failedLogIns ?? []).map(\.line) + report.omissions
+            }
     }
 
     /// The reader, the patient, the reasons, and the numbers of the audit events.

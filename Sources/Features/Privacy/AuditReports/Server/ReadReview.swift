@@ -2,21 +2,23 @@ package import CairnKit
 
 /// Keeps the insider report's findings as the audit log is written. Each event is judged in the
 /// background or else before the next report, so a report sees every earlier read and judges few.
-final class ReadReview: BackgroundWorker {
-    /// Without it, the last month is reviewed anew.
+final class ReadReview: BackgroundWorker, ClosableService {
+    /// It has a value only from an orderly stop until the next start, because a crash loses the
+    /// changes that were not yet traced. Without one, the last month is reviewed anew.
     static let declaration = StoreDeclaration("insider-report", .local)
     /// Days that one report goes back: a month at most.
     static let days: ClosedRange<UInt64> = 1...31
     static let daysUsual: UInt64 = 7
 
-    /// A smaller backlog is left to the next report, or until the findings are saved.
+    /// A smaller backlog is left to the next report, or for `delayMax`.
     static let backlogMax = 100
     /// Between two looks at the backlog.
     private static let pause = Duration.seconds(1)
-    private static let savePause = Duration.minutes(1)
+    private static let delayMax = Duration.minutes(1)
 
     private let access: AccessControl
     private let store: FeatureStore<ReviewProgress.Saved>
+    private let begunWith: ReviewProgress.Saved?
     private let thread = SerialThread("cairn.report")
     private let changes = Mutex(ChartChanges())
     private let turns = KeyedMutex()
@@ -25,7 +27,11 @@ final class ReadReview: BackgroundWorker {
 
     init(_ context: NodeContext) throws {
         access = context.access
-        store = try FeatureStore(Self.declaration, context)
+        let store = try FeatureStore<ReviewProgress.Saved>(Self.declaration, context)
+        self.store = store
+        let member = context.access.member
+        begunWith = FailureLog.attempt("restoring the insider report") { try store.read(member) }
+        FailureLog.attempt("restoring the insider report") { try store.remove(member) }
         context.records.index.observe { [weak self] in self?.note($0) }
     }
 
@@ -36,27 +42,33 @@ final class ReadReview: BackgroundWorker {
     }
 
     func run(_ environment: WorkerEnvironment) async {
-        var nextSave = ContinuousClock.now + Self.savePause
+        var due = ContinuousClock.now + Self.delayMax
         while (try? await Task.sleep(for: Self.pause)) != nil {
-            let isSaveDue = ContinuousClock.now >= nextSave
-            if isSaveDue { nextSave = ContinuousClock.now + Self.savePause }
+            // A node that is catching up may lack the Patient, and so miss a tie.
+            guard environment.servesRecords() else { continue }
+            let isDue = ContinuousClock.now >= due
+            if isDue { due = ContinuousClock.now + Self.delayMax }
             do {
                 try await withProgress { progress in
-                    if isSaveDue || progress.backlog >= Self.backlogMax {
-                        try await self.catchUp(&progress)
-                    }
-                    if isSaveDue { try self.save(&progress) }
+                    guard isDue || progress.backlog >= Self.backlogMax else { return }
+                    try await self.catchUp(&progress)
                 }
             } catch { FailureLog.note("reviewing the audit log", error) }
         }
+        // The audit log is closed before this service.
         do {
-            try await withProgress { progress in
-                try progress.traceChanges()
-                try self.save(&progress)
-            }
-        } catch {
-            // The next start continues from the save before.
-            FailureLog.note("saving the insider report", error)
+            try await withProgress { try $0.traceChanges() }
+        } catch { FailureLog.note("saving the insider report", error) }
+    }
+
+    /// Saves what the next start continues from, unless that would miss a change.
+    func close() {
+        guard takeChanges().revised.isEmpty else { return }
+        var newest = begunWith
+        if let current = progress.withLock({ $0 }) { newest = current.saved }
+        guard let saved = newest else { return }
+        FailureLog.attempt("saving the insider report") {
+            try store.write(saved, as: access.member)
         }
     }
 
@@ -86,14 +98,14 @@ final class ReadReview: BackgroundWorker {
         let neededDay = CivilDate.dayNumber(ms: access.clock()) - Int(Self.days.upperBound)
         // One day more, for a clock that is set back a little.
         let firstDay = max(0, neededDay - 1)
-        let known = progress.withLock { progress -> ReviewProgress? in
-            defer { progress = nil }
-            return progress
-        }
-        var current = try known ?? ReviewProgress(access, firstDay: firstDay, saved: saved())
+        var current =
+            try progress.withLock { $0 }
+            ?? ReviewProgress(access, firstDay: firstDay, saved: begunWith)
         if current.firstDay > max(0, neededDay) {
             current = try ReviewProgress(access, firstDay: firstDay, saved: nil)
         }
+        // Only now, when nothing can fail. A second reference would make each change a copy.
+        progress.withLock { $0 = nil }
         current.forget(before: firstDay)
         return current
     }
@@ -111,16 +123,6 @@ final class ReadReview: BackgroundWorker {
         try progress.traceChanges()
         while try await progress.judgeEvents(through: end) {}
         try await progress.reviseFindings()
-    }
-
-    private func saved() -> ReviewProgress.Saved? {
-        FailureLog.attempt("restoring the insider report") { try store.read(access.member) }
-    }
-
-    private func save(_ progress: inout ReviewProgress) throws {
-        guard !progress.isSaved else { return }
-        try store.write(progress.saved, as: access.member)
-        progress.isSaved = true
     }
 }
 

@@ -5,7 +5,7 @@ struct ChartChanges: Sendable {
     /// By patient, the records that were written.
     fileprivate var written: [Identifier: Set<Identifier>] = [:]
     /// The patients whose ties may have changed, or whose chart has lost a record.
-    fileprivate var revised: Set<Identifier> = []
+    private(set) var revised: Set<Identifier> = []
     /// References to Practitioners and PractitionerRoles.
     fileprivate var staff: Set<String> = []
 
@@ -51,8 +51,6 @@ struct ReviewProgress: Sendable {
     private(set) var findings = AuditFindings()
     /// The first day that the findings cover, since 1970, in UTC.
     private(set) var firstDay: Int
-    /// Set by whoever has stored `saved`.
-    var isSaved = true
     /// The number and the time of the last event that was judged.
     private var last: UInt64 = 0
     private var lastMs: UInt64 = 0
@@ -69,13 +67,15 @@ struct ReviewProgress: Sendable {
     private var staff: Set<String> = []
     /// So that a chart is searched once for each reader and day.
     private var explained: Set<DailyRead> = []
+    /// Reads without a personal tie, so that a Patient is opened once for each reader and day.
+    private var untied: Set<DailyRead> = []
 
     /// Begins with `firstDay`, unless what was saved belongs to this audit log. Blocking.
     init(_ access: AccessControl, firstDay: Int, saved: Saved?) throws {
         self.access = access
         self.firstDay = firstDay
         // The log may have been replaced with an older one.
-        guard let saved, saved.last > 0,
+        guard let saved,
             try access.log.receipts(after: saved.last - 1, limit: 1).first?.atMs == saved.lastMs
         else {
             last = try access.log.count(beforeMs: Duration.days(firstDay).ms)
@@ -93,7 +93,9 @@ struct ReviewProgress: Sendable {
         bulkListings = Set(saved.bulkListings)
     }
 
-    var saved: Saved {
+    /// `nil` if nothing was judged, or changes to patients are not yet traced.
+    var saved: Saved? {
+        guard last > 0, revised.isEmpty else { return nil }
         let bulk = bulkListings.union(findings.reads.bulkListings)
         let numbers = bulk.union(findings.events).union(again).sorted()
         let previous = [UInt64.zero] + numbers
@@ -115,6 +117,7 @@ struct ReviewProgress: Sendable {
         firstDay = day
         findings.forget(before: day)
         explained = []
+        untied = []
     }
 
     // MARK: Changed records
@@ -135,7 +138,10 @@ struct ReviewProgress: Sendable {
     mutating func traceChanges() throws {
         let index = access.records.index
         let people = Set(try staff.flatMap { try index.people(behind: $0) })
-        if !people.isEmpty { doubtful.formUnion(findings.reads.unexplained(by: people)) }
+        if !people.isEmpty {
+            doubtful.formUnion(findings.reads.unexplained(by: people))
+            untied = untied.filter { !people.contains($0.person) }
+        }
         staff = []
         guard !revised.isEmpty else { return }
         var numbers = [UInt64]()
@@ -144,7 +150,9 @@ struct ReviewProgress: Sendable {
             let rows = try index.records(ofSubject: subject, type: "Patient")
             if rows.allSatisfy(\.deleted) {
                 // Her ties are gone, and so is the care that explained the other reads.
-                doubtful.formUnion(findings.reads.unexplained(about: subject))
+                for read in findings.reads.unexplained(about: subject) {
+                    findings.reads.revise(read, ties: [])
+                }
             } else {
                 numbers += try judgedEvents(about: subject)
                 present.append(subject)
@@ -157,8 +165,8 @@ struct ReviewProgress: Sendable {
         }
         again = Set(again).union(numbers).sorted(by: >)
         explained = explained.filter { [revised] in !revised.contains($0.subject) }
+        untied = untied.filter { [revised] in !revised.contains($0.subject) }
         revised = []
-        if !numbers.isEmpty { isSaved = false }
     }
 
     private func judgedEvents(about subject: Identifier) throws -> [UInt64] {
@@ -216,7 +224,6 @@ struct ReviewProgress: Sendable {
         } else {
             return false
         }
-        isSaved = false
         var judge = ReadJudge(access)
         for event in events {
             try Task.checkCancellation()
@@ -252,9 +259,7 @@ struct ReviewProgress: Sendable {
         guard standing != .justified else { return }
         var ties = findings.reads.ties(of: read)
         do {
-            if standing == .onTeam {
-                guard let found = try await judge.ties(of: read), !found.isEmpty else { return }
-            }
+            if standing == .onTeam, try await !hasTie(read, &judge) { return }
             if ties == nil { ties = try await judge.ties(ifUnexplained: read) }
         } catch let error as NodeError where error.code == .unavailable {
             // One record that cannot be read now must neither lose a read nor hold up the others.
@@ -267,5 +272,13 @@ struct ReviewProgress: Sendable {
             if explained.count >= Self.explainedMax { explained = [] }
             explained.insert(read)
         }
+    }
+
+    private mutating func hasTie(_ read: DailyRead, _ judge: inout ReadJudge) async throws -> Bool {
+        guard !untied.contains(read) else { return false }
+        if let ties = try await judge.ties(of: read), !ties.isEmpty { return true }
+        if untied.count >= Self.explainedMax { untied = [] }
+        untied.insert(read)
+        return false
     }
 }

@@ -54,11 +54,16 @@ struct ReadReport: Codable {
 
     /// What a reader must know about the entries that are left out.
     var omissions: [String] {
-        [(omittedReads, "suspicious reads"), (omittedFailedLogIns, "kinds of failed login")]
-            .compactMap { count, what in
-                guard let count, count > 0 else { return nil }
-                return "\(count) more \(what) are not shown; choose a shorter period"
-            }
+        let shorter = "choose a shorter period"
+        let lists: [(count: Int?, what: String, hint: String)] = [
+            (omittedReads, "suspicious reads", shorter),
+            (omittedOpenings, "chart openings", "ask for more with --openings"),
+            (omittedFailedLogIns, "kinds of failed login", shorter),
+        ]
+        return lists.compactMap { list in
+            guard let count = list.count, count > 0 else { return nil }
+            return "\(count) more \(list.what) are not shown; \(list.hint)"
+        }
     }
 }
 
