@@ -71,15 +71,17 @@ import Testing
     /// Both the data and the keys are older than her erasure.
     ///
     /// - Parameter files: replace the receipts that the node has written to the backup.
-    private func restore(_ folder: TestFolder, toldOnly files: [[UInt8]]? = nil) async throws
-        -> DataDirectory
-    {
+    private func restore(
+        _ folder: TestFolder, toldOnly files: [[UInt8]]? = nil, warns: Bool = false
+    ) async throws -> DataDirectory {
         let backup = folder.path + "/backup"
         if let files { try tell(ErasedSince(backup), only: files) }
         let directory = DataDirectory("\(folder.path)/restored-\(Identifier.random())")
-        _ = try await Restore(
+        let summary = try await Restore(
             from: backup, keys: folder.path + "/keys", to: directory, features: Installation.current
         ).run(passphrase: "long")
+        let hasWarned = summary.receiptWarning != nil
+        #expect(hasWarned == warns)
         return directory
     }
 
@@ -90,7 +92,7 @@ import Testing
         }
     }
 
-    /// Another node's receipts are never skipped: they count, or the restore is refused.
+    /// Another node's receipts count, and the operator is told that they were not checked.
     private func restore(_ folder: TestFolder, signedElsewhere certificate: [UInt8]) async throws
         -> DataDirectory
     {
@@ -101,14 +103,7 @@ import Testing
             receipt.node = Identifier.random().bytes.field
             files.append(Wire.encode(try WireSignedReceipt(receipt, signingWith: key)))
         }
-        await #expect(throws: NodeError.self) { [files] in
-            try await restore(folder, toldOnly: files)
-        }
-        let directory = try await restore(folder, toldOnly: [])
-        let later = ErasedSince(folder.path + "/later")
-        try tell(later, only: files)
-        try await later.replay(in: directory, trustsOtherNodes: true)
-        return directory
+        return try await restore(folder, toldOnly: files, warns: true)
     }
 
     private func expectAdaStaysErased(in directory: DataDirectory) async throws {

@@ -12,14 +12,16 @@ package struct ErasedSince {
     /// Destroys the keys of erased records in a data directory that is being restored, and records
     /// for its node that those versions are gone.
     ///
-    /// - Parameter trustsOtherNodes: whether a receipt of the member's other nodes counts without a
-    ///   certificate. Their keys are on the ledger, which a restore does not read.
-    package func replay(in draft: DataDirectory, trustsOtherNodes: Bool) async throws {
-        if FileSystem.isAbsent(folder) { return }
+    /// - Returns: the paths of the receipts that count although nothing proves their signer: those
+    ///   of the member's other nodes, whose keys are on the ledger. A removal has no certificate
+    ///   that could replace one.
+    package func replay(in draft: DataDirectory) async throws -> [String] {
+        if FileSystem.isAbsent(folder) { return [] }
         let identity = try NodeIdentity.open(draft)
         let keys = try NodeKeys.read(draft.nodeKeys)
         let receipts = ReceiptFolder(path: draft.erasures)
         var versions = [WireErasedVersion]()
+        var unchecked = Set<String>()
         for name in try FileSystem.names(in: folder) {
             let path = "\(folder)/\(name)"
             let bytes = try FileSystem.read(path, limitBytes: CertificateFile.bytesMax)
@@ -30,19 +32,21 @@ package struct ErasedSince {
                 } else if Identifier(read.member) != identity.member {
                     // Another member's receipt lists none of this node's versions.
                     continue
-                } else if !trustsOtherNodes {
-                    try await requireCertificate(bytes, path, identity.genesis)
+                } else if await !isCertificate(bytes, identity.genesis) {
+                    unchecked.insert(path)
                 }
                 guard let id = Digest(read.erasure) else {
                     try ReceiptFolder(movedIn: draft).keep(receipt, receipt.digest)
                     continue
                 }
                 // The ledger may already reference this receipt, in blocks that the backup lacks.
-                try receipts.keep(receipt, id)
+                if try !unchecked.contains(path) || receipts.read(id) == nil {
+                    try receipts.keep(receipt, id)
+                }
                 versions += read.versions
             }
         }
-        guard !versions.isEmpty else { return }
+        guard !versions.isEmpty else { return unchecked.sorted() }
         let keystore = try Keystore(
             path: draft.keyrings,
             keys: StorageKeys(root: keys.storageRoot, earlier: keys.earlierStorageRoots))
@@ -53,6 +57,7 @@ package struct ErasedSince {
         try keystore.compactAndPurge()
         try receipts.keepRestored(
             locators: locators, records: Set(versions.compactMap { Identifier($0.record) }))
+        return unchecked.sorted()
     }
 
     /// Notes the erased Patients in a keystore from before their erasure, and destroys their names,
@@ -103,18 +108,11 @@ package struct ErasedSince {
     }
 
     /// A certificate proves the keys of the nodes that signed its receipts.
-    private func requireCertificate(_ bytes: [UInt8], _ path: String, _ genesis: Genesis)
-        async throws
-    {
+    private func isCertificate(_ bytes: [UInt8], _ genesis: Genesis) async -> Bool {
         let verifier = ErasureVerifier(
             trust: .genesis(genesis.bytes), contracts: Installation.contracts)
-        do {
-            _ = try await verifier.verify(bytes)
-        } catch {
-            throw NodeError(
-                .conflict, "\(path) is from another node, and is not a valid erasure certificate",
-                hint: "replace it with the certificate; otherwise erased records would be restored")
-        }
+        do { _ = try await verifier.verify(bytes) } catch { return false }
+        return true
     }
 
     private func receipts(in bytes: [UInt8], _ path: String) throws -> [WireSignedReceipt] {

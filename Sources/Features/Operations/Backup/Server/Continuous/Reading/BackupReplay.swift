@@ -191,8 +191,8 @@ struct BackupReplay {
             try FileSystem.remove(laterReceiptPath(id))
             damaged.append("the erasure receipt \(id) was altered")
         }
-        // Only the member's nodes can write objects that decrypt.
-        try await laterErasures.replay(in: directory, trustsOtherNodes: true)
+        // Only the member's nodes can write objects that decrypt, so every receipt is genuine.
+        _ = try await laterErasures.replay(in: directory)
         FileSystem.removeTree(laterErasures.folder)
         return damaged
     }
