@@ -212,6 +212,22 @@ struct FailoverTests {
         try await Network.eventually("the new primary turns to the holders") {
             (second.log.contains(attempt), second.log)
         }
+
+        // A plan that only the replica has was ended while that was away, unless the node is from a
+        // release that did not replicate it.
+        for isUpgraded in [false, true] {
+            try files[1].end()
+            if isUpgraded {
+                _ = try files[0].plan(holders, threshold: 2, nowMs: 2)
+                try FileManager.default.removeItem(
+                    atPath: first.settings.data + "/keys/escrow.replicated")
+            }
+            try await first.start()
+            try await member.expect(first, "role: replica; in sync")
+            let havePlan = try files.map { try $0.plan()?.holders == holders }
+            #expect(havePlan == [isUpgraded, isUpgraded])
+            try await first.stop()
+        }
     }
 
     @Test(.soak) func aFullPrimaryHandsOverAndSettingsOutlastAForcedFailover() async throws {

@@ -80,10 +80,13 @@ struct BeginAnswer: Codable, Sendable {
     var hasStores = true
 }
 
-/// `POST /peer/v1/replica-adopt`: files from before feature stores were replicated.
+/// `POST /peer/v1/replica-adopt`: files from before their kind was replicated.
 struct AdoptRequest: Codable, Sendable {
     let session: String
+    /// Of feature stores.
     let rows: PackedRows
+    /// See ``SiteFileMirror/unreplicatedEscrow()``.
+    var escrow: Data?
 }
 
 /// `POST /peer/v1/replica-page`: the rows after a key, or their digest.

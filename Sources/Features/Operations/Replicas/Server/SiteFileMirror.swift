@@ -28,10 +28,13 @@ final class SiteFileMirror: Sendable {
     private let seal: AccessSeal
     private let state = Mutex(State())
 
+    private static let escrowPlan = SiteFile("keys/escrow.plan")
     /// With these a new primary replaces what escrow holders have from the former one. Backups must
     /// not have the states, which would be outdated after a restore.
+    ///
+    /// The plan precedes the state of the emergency sets, which would end without one.
     private static let escrowFiles = [
-        SiteFile("keys/escrow.plan"), SiteFile("keys/escrow.state", use: .state),
+        SiteFile("keys/escrow.state", use: .state), escrowPlan,
         SiteFile("keys/sets.state", use: .state),
     ]
     /// The limit of the largest files, such as the formulary.
@@ -73,6 +76,51 @@ final class SiteFileMirror: Sendable {
         return digest
     }
 
+    private func encrypted(_ updates: [Update]) throws -> Data {
+        Data(try seal.seal(canonicalJSON(updates), number: Self.sealNumber))
+    }
+
+    private func decrypted(_ sealed: Data) throws -> [Update] {
+        let json = try seal.open([UInt8](sealed), number: Self.sealNumber)
+        return try JSONDecoder().decode([Update].self, from: Data(json))
+    }
+
+    // MARK: The escrow of an upgraded node
+
+    /// Present once this node has compared its escrow plan with another's. From then on, a plan
+    /// that only it has is one that was ended while it was away.
+    private var escrowMarker: String { directory.keys + "/escrow.replicated" }
+
+    private func markEscrow(ifAmong updates: [Update]) {
+        guard updates.contains(where: { $0.name == Self.escrowPlan.name }),
+            FileSystem.isAbsent(escrowMarker)
+        else { return }
+        do { try FileSystem.write([], to: escrowMarker, mode: 0o600) } catch {
+            FailureLog.note("noting that the escrow plan is replicated", error)
+        }
+    }
+
+    /// At a replica: its escrow files, encrypted; `nil` unless the primary may never have had them.
+    /// Release 0.8.0 kept them at one node, which a rolling upgrade leaves a replica.
+    func unreplicatedEscrow() throws -> Data? {
+        // A plan from a backup may have been ended since.
+        guard FileSystem.isAbsent(escrowMarker), FileSystem.isAbsent(directory.restored),
+            FileSystem.exists(directory.escrowPlan)
+        else { return nil }
+        let updates = try Self.escrowFiles.map { Update(name: $0.name, content: try read($0)) }
+        return try encrypted(updates)
+    }
+
+    /// At the primary: stores what `unreplicatedEscrow` gave, unless it has a plan. Blocking.
+    func adopt(escrow sealed: Data) throws {
+        guard FileSystem.isAbsent(directory.escrowPlan) else { return }
+        let updates = try decrypted(sealed)
+        for file in Self.escrowFiles {
+            guard let update = updates.first(where: { $0.name == file.name }) else { continue }
+            try Self.replace(path(file), by: update.content)
+        }
+    }
+
     // MARK: At the primary
 
     /// The files that differ from a replica's, encrypted; `nil` if none does.
@@ -86,7 +134,8 @@ final class SiteFileMirror: Sendable {
             }
         }
         guard !updates.isEmpty else { return nil }
-        return Data(try seal.seal(canonicalJSON(updates), number: Self.sealNumber))
+        markEscrow(ifAmong: updates)
+        return try encrypted(updates)
     }
 
     // MARK: At a replica
@@ -117,8 +166,8 @@ final class SiteFileMirror: Sendable {
 
     /// Stores what `updates` gave, durably. Returns the files that have changed. Blocking.
     func apply(_ sealed: Data) throws -> [SiteFile] {
-        let json = try seal.open([UInt8](sealed), number: Self.sealNumber)
-        let updates = try JSONDecoder().decode([Update].self, from: Data(json))
+        let updates = try decrypted(sealed)
+        markEscrow(ifAmong: updates)
         return files.filter { file in
             guard let update = updates.first(where: { $0.name == file.name }) else { return false }
             let digest = Self.digest(update.content)

@@ -92,6 +92,7 @@ final class VaultFollower: Sendable {
         try await compare(.keystore, with: link)
         try await compare(.packs, with: link)
         try await handOverStores(to: link, session: begun.session)
+        try await handOverEscrow(to: link, session: begun.session)
         try tables.stores.markReplicated()
         try await compare(.stores, with: link)
         var reached = begun.height
@@ -121,6 +122,13 @@ final class VaultFollower: Sendable {
                 "adopt", AdoptRequest(session: session, rows: PackedRows(page.rows)))
             after = page.last
         } while after != nil
+    }
+
+    /// Precedes the first copy of site files, which would otherwise end the member's escrow.
+    private func handOverEscrow(to link: PrimaryLink, session: String) async throws {
+        guard let escrow = try siteFiles.unreplicatedEscrow() else { return }
+        let _: Bool = try await link.ask(
+            "adopt", AdoptRequest(session: session, rows: PackedRows([]), escrow: escrow))
     }
 
     /// Fetches and applies the next changes, and acknowledges those before.

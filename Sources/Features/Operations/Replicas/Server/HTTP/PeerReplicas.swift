@@ -86,8 +86,9 @@ extension ReplicaGroup {
         guard request.session == session else {
             throw NodeError(.unavailable, "the primary has restarted")
         }
-        try await BlockingPool.run { [tables = follower.tables] in
-            try tables.stores.adopt(try request.rows.unpacked())
+        try await BlockingPool.run { [follower] in
+            try follower.tables.stores.adopt(try request.rows.unpacked())
+            if let escrow = request.escrow { try follower.siteFiles.adopt(escrow: escrow) }
         }
         return true
     }
