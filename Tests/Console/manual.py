@@ -53,9 +53,7 @@ PEOPLE = {
 # Commands, by their start, that cannot run in the demo for a reason that their text does not show.
 EXCEPTIONS = {
     "cairn anchor ": "the demo has no public anchor",
-    "cairn client service ": "it opens the server's files",
     "cairn network invite --wait": "it waits for a new member's server",
-    "cairn peer-support join ": "the demo's patient has joined",
     "cairn policy request ": "it needs the reader's plan",
     "cairn profile require ": "it needs the reader's package",
     "cairn program call counter ": "it needs the reader's program",
