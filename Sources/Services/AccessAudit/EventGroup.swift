@@ -22,8 +22,10 @@ package enum EventGroup: UInt64, Sendable {
     init(_ event: EncodedEvent) throws {
         self = try event.bytes.withUnsafeBytes { message in
             var unread = message
-            var (kind, rule) = ("", "")
-            var (hasBasis, hasRecords) = (false, false)
+            var kind = ""
+            var rule = ""
+            var hasBasis = false
+            var hasRecords = false
             while !hasRecords, let field = try WireField(popping: &unread) {
                 switch field.number {
                 case 11: kind = String(decoding: field.bytes, as: UTF8.self)

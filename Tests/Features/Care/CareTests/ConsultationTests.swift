@@ -39,9 +39,8 @@ import Testing
 
             let path = visit + "/consultation"
             let review = try await doctor.post(path, form: form)
-            #expect(
-                review.shows("medicine0.override", "medicine2.override")
-                    && !review.shows("medicine1.override"))
+            #expect(review.shows("medicine0.override", "medicine2.override"))
+            #expect(!review.shows("medicine1.override"))
             form = review.passingOn(form)
             #expect(try await doctor.post(path, form: form).status == 422)
             form.merge([

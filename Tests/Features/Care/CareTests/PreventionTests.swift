@@ -141,11 +141,15 @@ import Testing
             func coded(_ name: String, _ code: String) -> String {
                 #""\#(name)":{"coding":[{"code":"\#(code)"}]}"#
             }
+            func status(_ name: String, _ system: String, _ code: String) -> String {
+                let url = "http://terminology.hl7.org/CodeSystem/condition-" + system
+                return #","\#(name)":{"coding":[{"system":"\#(url)","code":"\#(code)"}]}"#
+            }
             let diabetes = coded("code", "E119")
             let conditions = [
-                "active": diabetes + "," + coded("clinicalStatus", "active"),
-                "resolved": diabetes + "," + coded("clinicalStatus", "resolved"),
-                "refuted": diabetes + "," + coded("verificationStatus", "refuted"),
+                "active": diabetes + status("clinicalStatus", "clinical", "active"),
+                "resolved": diabetes + status("clinicalStatus", "clinical", "resolved"),
+                "refuted": diabetes + status("verificationStatus", "ver-status", "refuted"),
                 "ended": diabetes + #","abatementDateTime":"2020""#,
                 "outgrown": diabetes + #","abatementAge":{"value":20,"unit":"a"}"#,
                 "over": diabetes + #","abatementString":"After the birth""#,
