@@ -74,6 +74,20 @@ struct HighAlertTests {
         #expect(alerts.contains(where: \.isFatal) == (row[3] == "Fatal route"))
     }
 
+    @Test(arguments: SafetyCheckTests.rows(doses))
+    func theRoutesAloneFindWhatTheWholeCheckCallsFatal(_ row: [String]) throws {
+        let check = SafetyCheck(knowledge: try .starter(), patient: MedicationProfile(nowMs: 0))
+        let medicines = [
+            ProposedMedicine(text: row[0], dose: row[1]),
+            ProposedMedicine(text: row[0], dose: row[2]),
+            ProposedMedicine(text: "\(row[0]) \(row[2])"),
+        ]
+        for medicine in medicines {
+            let isFatal = check.report(medicine: medicine).alerts.contains(where: \.isFatal)
+            #expect(check.hasFatalRoute(medicine) == isFatal)
+        }
+    }
+
     @Test(arguments: [("", true), (#""sequence":NUMBER,"#, false)])
     func dosagesAddUpUnlessOneFollowsTheOther(sequence: String, interrupts: Bool) throws {
         let steps = ["oral", "iv"].enumerated().map { place, route in

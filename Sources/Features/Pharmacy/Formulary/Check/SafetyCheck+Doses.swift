@@ -2,9 +2,21 @@ import CairnKit
 
 /// The rules about doses and second orders.
 extension SafetyCheck {
+    /// Whether `report(medicine:)` has a fatal alert, which only the rules about routes raise.
+    func hasFatalRoute(_ medicine: ProposedMedicine) -> Bool {
+        var report = SafetyReport(recognised: true, checkedAs: [], source: knowledge.label)
+        checkDose(medicine, of: resolve(medicine), beside: [], &report) { check, limits in
+            let routes = check.routes(limits)
+            check.checkRoutes(routes, limits)
+        }
+        return report.alerts.contains(where: \.isFatal)
+    }
+
+    /// - Parameter rules: what is checked of each ingredient, given its limits.
     func checkDose(
         _ medicine: ProposedMedicine, of product: Product, beside taken: [Taken],
-        _ report: inout SafetyReport
+        _ report: inout SafetyReport,
+        by rules: (inout DoseCheck, [DoseLimit]) -> Void = { $0.run($1) }
     ) {
         guard !dosed(product).isEmpty else { return }
         let dose = medicine.dose
@@ -13,7 +25,7 @@ extension SafetyCheck {
         let inName = Directions(product.rest)
         let isInName = product.form != "patch" && inName.parts.contains { $0.timesPerDay != nil }
         if isInName, !tokens.items.isEmpty {
-            compare(inName, medicine, product, taken, &report)
+            compare(inName, medicine, product, taken, &report, by: rules)
             report.skip("The medicine's name has directions too, which may differ from the dose.")
         }
         if directions.parts.allSatisfy(\.amounts.isEmpty) {
@@ -31,7 +43,7 @@ extension SafetyCheck {
                 {
                     tokens.items = ["1", "tablet", ","] + tokens.items
                 }
-                return compare(Directions(tokens), medicine, product, taken, &report)
+                return compare(Directions(tokens), medicine, product, taken, &report, by: rules)
             }
         }
         let unread = directions.parts.flatMap(\.unread)
@@ -53,7 +65,7 @@ extension SafetyCheck {
         if directions.steps.count > 1 {
             report.skip("The total dose on a day when one step follows another.")
         }
-        compare(directions, medicine, product, taken, &report)
+        compare(directions, medicine, product, taken, &report, by: rules)
     }
 
     /// The ingredients, or else the groups that have limits, as in "insulin 500 units".
@@ -64,7 +76,8 @@ extension SafetyCheck {
 
     private func compare(
         _ directions: Directions, _ medicine: ProposedMedicine, _ product: Product,
-        _ taken: [Taken], _ report: inout SafetyReport
+        _ taken: [Taken], _ report: inout SafetyReport,
+        by rules: (inout DoseCheck, [DoseLimit]) -> Void
     ) {
         for ingredient in dosed(product) {
             var check = DoseCheck(
@@ -79,7 +92,7 @@ extension SafetyCheck {
             if limits.contains(where: \.needsUnitsInFull) {
                 check.abbreviatesUnits = medicine.dose?.contains(/(?i)\di?u(?![a-z])/) == true
             }
-            check.run(limits)
+            rules(&check, limits)
             report = check.report
         }
     }

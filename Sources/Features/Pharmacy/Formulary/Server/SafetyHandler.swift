@@ -160,8 +160,7 @@ extension SafetyCheck {
 extension ProposedMedicine {
     /// Whether it is prescribed in a way that can kill any patient.
     package func hasFatalRoute(_ services: FeatureServices) throws -> Bool {
-        try SafetyCheck(self, MedicationProfile(nowMs: 0), services).report(medicine: self).alerts
-            .contains(where: \.isFatal)
+        try SafetyCheck(self, MedicationProfile(nowMs: 0), services).hasFatalRoute(self)
     }
 
     /// Whether an AllergyIntolerance raises a severe alert for this medicine.
