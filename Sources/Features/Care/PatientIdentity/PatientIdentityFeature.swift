@@ -17,7 +17,7 @@ package enum PatientIdentityFeature: NodeFeature {
         context.services.add(locator, as: (any ErasureParticipant).self)
         context.services.add(
             ReviewQueue(links, context.services), as: (any BackgroundWorker).self,
-            (any ErasureParticipant).self)
+            (any ClosableService).self, (any ErasureParticipant).self)
         context.services.add(IndexedPatientFinder(), as: (any ConsoleKit.PatientFinder).self)
         context.services.add(MatchResponder(links: links), as: (any MemberCallHandler).self)
     }

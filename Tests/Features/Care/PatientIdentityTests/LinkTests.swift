@@ -177,6 +177,39 @@ struct LinkTests {
         try await test.stop()
     }
 
+    @Test func aStartComparesOnlyChangedAndLinkedPatients() async throws {
+        let folder = try TestFolder()
+        var test = try await TestNode(folder.path)
+        var desk = try SharingParty(test.node, test.caller)
+        for id in ["a", "b", "c"] { try await desk.register(id) }
+        #expect(try await desk.queue().count == 3)
+        try await desk.register("d")
+
+        try await test.stop()
+        test = try await TestNode(folder.path)
+        desk = try SharingParty(test.node, test.caller)
+        #expect(try await desk.queue().count == 6)
+        #expect(test.node.reviewQueue.comparedPatients == 1)
+        try await desk.decide(.link, "a", "b")
+        #expect(try await desk.queue().count == 3)
+
+        try await test.stop()
+        test = try await TestNode(folder.path)
+        desk = try SharingParty(test.node, test.caller)
+        #expect(try await desk.queue().count == 3)
+        #expect(test.node.reviewQueue.comparedPatients == 1)
+
+        // A running node leaves nothing for a start after a crash.
+        let left = try SavedQueue.take(from: test.node.records.index)
+        #expect(left?.revision == nil)
+        // What was saved before a write is not used.
+        test.node.reviewQueue.close()
+        try await desk.register("e")
+        let outdated = try SavedQueue.take(from: test.node.records.index)
+        #expect(outdated?.revision == nil)
+        try await test.stop()
+    }
+
     @Test func aHiddenDuplicateIsNeitherQueuedNorMatched() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)

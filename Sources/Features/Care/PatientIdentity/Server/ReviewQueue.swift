@@ -11,13 +11,19 @@ struct QueuedPair: Sendable {
 /// Finds the pairs that staff should look at.
 ///
 /// It works only when somebody asks for the queue, so that loads cost nothing, and then compares
-/// the Patients that changed since. It keeps ids in memory; a pair is checked again whenever it is
-/// read.
+/// the Patients that changed since. It keeps ids in memory, and a `SavedQueue` across a clean
+/// stop. A pair is checked again whenever it is read.
 final class ReviewQueue: Sendable {
     private struct State {
         var scores: [PatientPair: Double] = [:]
         /// The Patients that were written since the last pass began; `nil` if all are to compare.
         var changed: Set<Identifier>?
+        /// One Patient of each pair that only a link or a decision keeps out of the queue. Those
+        /// can end without a write to either Patient, so these are compared again after a start.
+        var settled = Set<Identifier>()
+        /// The matching that the last pass used.
+        var revision: String?
+        var comparedPatients = 0
         /// The numbers of the pass that was last asked for, and of the last one finished.
         var asked = 0
         var finished = 0
@@ -41,10 +47,21 @@ final class ReviewQueue: Sendable {
     init(_ links: PatientLinks, _ services: FeatureServices) {
         self.links = links
         passes = RetryQueue("patient-matching", services)
+        FailureLog.attempt("restoring the identity review") { try restore() }
         links.access.records.index.observe { [state] changes in
             let patients = changes.filter { $0.row.type == "Patient" }.map(\.row.record)
             if !patients.isEmpty { state.withLock { $0.changed?.formUnion(patients) } }
         }
+    }
+
+    /// How many Patients were compared with their neighbours since the start.
+    var comparedPatients: Int { state.withLock { $0.comparedPatients } }
+
+    /// What comparisons depend on apart from the Patients: a release's rules, and the index's
+    /// entries, which an upgrade replaces without reporting a change.
+    private var revision: String {
+        let isUpgrading = links.access.records.index.reindexing.state.upgrade != nil
+        return "\(Installation.release)/\(isUpgrading)"
     }
 
     /// Has the changed Patients compared, and waits for that at most so long.
@@ -121,9 +138,13 @@ final class ReviewQueue: Sendable {
         let others = graph.person(of: other.record)
         // Local duplicates that are linked only through a copy still need to be merged.
         let linked = other.isCopy ? person : graph.person(of: one.record, by: LinkBasis.manual)
-        guard let grade = comparison.grade, !linked.contains(other.record),
-            !graph.separates(person, from: others), !one.isCopy || one.member != other.member
-        else { return nil }
+        guard let grade = comparison.grade, !one.isCopy || one.member != other.member else {
+            return nil
+        }
+        guard !linked.contains(other.record), !graph.separates(person, from: others) else {
+            state.withLock { _ = $0.settled.insert(pair.first) }
+            return nil
+        }
         return (
             QueuedPair(one: one, other: other, comparison: comparison, grade: grade),
             PatientPair(person.min() ?? one.record, others.min() ?? other.record)
@@ -140,9 +161,13 @@ final class ReviewQueue: Sendable {
     }
 
     private func compareChanged() throws {
-        let changed = state.withLock { state in
-            defer { state.changed = [] }
-            return state.changed
+        let current = revision
+        let changed = state.withLock { state -> Set<Identifier>? in
+            defer {
+                state.changed = []
+                state.revision = current
+            }
+            return state.revision == current ? state.changed : nil
         }
         do {
             var blocks = BlockCache(index: links.index)
@@ -150,6 +175,7 @@ final class ReviewQueue: Sendable {
                 try Task.checkCancellation()
                 guard let patient = try links.index.patient(record) else { continue }
                 try compare(patient, with: try blocks.neighbours(of: patient))
+                state.withLock { $0.comparedPatients += 1 }
             }
         } catch {
             state.withLock { $0.changed = changed?.union($0.changed ?? []) }
@@ -199,6 +225,29 @@ extension ReviewQueue: BackgroundWorker {
         }
         try compareChanged()
         hasFailed = false
+    }
+}
+
+extension ReviewQueue: ClosableService {
+    func close() {
+        let last = state.withLock { $0 }
+        guard let changed = last.changed, let revision = last.revision else { return }
+        let saved = SavedQueue(
+            scores: last.scores, waiting: changed.union(last.settled), revision: revision)
+        FailureLog.attempt("saving the identity review") {
+            try saved.save(in: links.access.records.index)
+        }
+    }
+
+    private func restore() throws {
+        guard let saved = try SavedQueue.take(from: links.access.records.index),
+            saved.revision == revision
+        else { return }
+        state.withLock { state in
+            state.scores = saved.scores
+            state.changed = saved.waiting
+            state.revision = saved.revision
+        }
     }
 }
 
