@@ -9,7 +9,7 @@ import Testing
     private static let hiv = #","code":{"text":"HIV infection"}"#
     private static let asthma = #","code":{"text":"Asthma"}"#
 
-    private func withDefaults(_ body: (TestNetwork) async throws -> Void) async throws {
+    func withDefaults(_ body: (TestNetwork) async throws -> Void) async throws {
         try await TestNetwork.$hasDefaultPolicy.withValue(true) {
             try await TestNetwork.$hasDefaultRules.withValue(true) {
                 try await TestNetwork.with(
@@ -20,13 +20,13 @@ import Testing
 
     private func subject(_ id: String) -> String { #","subject":{"reference":"Patient/\#(id)"}"# }
 
-    private func register(_ id: String, at site: TestMember) async throws {
+    func register(_ id: String, at site: TestMember) async throws {
         try await site.put("Patient", id, #","name":[{"family":"Reed\#(id)"}]"#)
         try await site.put("Condition", "plain-\(id)", subject(id) + Self.asthma)
         try await site.put("Condition", "secret-\(id)", subject(id) + Self.hiv)
     }
 
-    private func named(_ person: TestPerson) -> String {
+    func named(_ person: TestPerson) -> String {
         #"{"identifier":{"system":"urn:cairn:person","value":"\#(person.id)"}}"#
     }
 
@@ -36,7 +36,7 @@ import Testing
         try #require(answer.status == 201, "\(answer.text)")
     }
 
-    private func open(_ id: String, as person: TestPerson) async throws -> Int {
+    func open(_ id: String, as person: TestPerson) async throws -> Int {
         try await person.post(
             "/api/v1/chart-openings", json: #"{"patient":"\#(id)","reason":"cover"}"#
         ).status

@@ -247,11 +247,14 @@ final class AccessLimits: Sendable {
         if try access.hasOnlyJoined(person, teamOf: patient) { return false }
         let index = access.records.index
         let nowMs = Int64(clamping: access.clock())
+        let afterMs = Int64(clamping: try access.treatmentMs)
         func isTreated(_ subject: Identifier) throws -> Bool {
             try index.treatment(
                 of: subject, by: person, holding: roles.map(\.rawValue), atMs: nowMs,
-                afterMs: Int64(clamping: access.treatmentMs), isNamed: true) != nil
+                afterMs: afterMs, isNamed: true) != nil
                 || index.duty(for: subject, of: person, holding: roles, atMs: nowMs) != nil
+                || index.registration(
+                    of: subject, with: person, atMs: nowMs, afterMs: afterMs, isNamed: true) != nil
         }
         if try isTreated(patient) { return true }
         // A chart also shows linked Patients, such as other members' copies.

@@ -139,6 +139,9 @@ struct ReadJudge {
             if treatment != nil { return true }
         }
         let ms = Duration.days(read.day + 1).signedMs - 1
+        let registration = try index.registration(
+            of: read.subject, with: read.person, atMs: ms, afterMs: 0, isNamed: true)
+        if registration != nil { return true }
         return try index.currentVisits(of: read.subject, atMs: ms).contains {
             try index.staff(of: $0, atMs: ms).contains(read.person)
         }
