@@ -83,9 +83,9 @@ extension Clinic {
 
     @Test func aFullWeekShowsTheDaysThatFitAndLinksToTheOthers() async throws {
         try await Clinic.with { clinic in
-            let days = ["2090-02-27", "2090-02-28", Clinic.day, "2090-03-02"]
-            let all = (0..<160).map { number -> (String, String, String) in
-                let hour = "\(days[number / 40])T\(10 + number % 10)"
+            let days = ["2090-02-27", "2090-02-28", Clinic.day, "2090-03-02", "2090-03-15"]
+            let all = (0..<311).map { number -> (type: String, id: String, more: String) in
+                let hour = "\(days[min(number / 40, 4)])T\(10 + number % 10)"
                 let elements = """
                     ,"status":"booked","start":"\(hour):00:00Z","end":"\(hour):20:00Z",
                     "participant":[{"status":"accepted","actor":{"reference":"Patient/41"}},
@@ -94,7 +94,8 @@ extension Clinic {
                     """
                 return ("Appointment", "a\(number)", elements)
             }
-            try await clinic.putAll(all)
+            try await clinic.putAll(Array(all[..<160]))
+            try await clinic.putAll(Array(all[160...]))
             let path = "/care/schedule?week=\(clinic.doctor.id)&day="
             func listed(on page: TestReply) -> [Int] {
                 page.text.matches(of: /href="\/care\/appointments\/a(\d+)"/)
@@ -111,6 +112,9 @@ extension Clinic {
             #expect(listed(on: whole) == Array(0..<160))
             #expect(whole.shows("&amp;whole=1") && !whole.shows("too full"))
             #expect(try await !clinic.clerk.get(path + "2090-03-08").shows("too full"))
+            // Its Wednesday alone is too full, and no earlier day has an appointment.
+            let monday = try await clinic.clerk.get(path + "2090-03-13")
+            #expect(listed(on: monday) == Array(160..<311))
         }
     }
 

@@ -179,17 +179,22 @@ struct CalendarPage: CareHandler {
     }
 
     /// The days to show, and the others of their week. A week that is too full loses the days
-    /// before the chosen one, and then its last ones.
+    /// before the chosen one, and then its last ones, but never all its appointments.
     private func chooseDays(for view: View) throws -> (shown: [LocalTime], others: [LocalTime]) {
         guard let person = view.person else { return ([view.day], []) }
         let week = view.week
         guard !view.isWhole else { return (week, []) }
         let starts = try Agenda.starts(in: span(of: week), of: person, care)
-        var days = week
-        while days.count > 1 {
+        func booked(on days: [LocalTime]) -> Int {
             let shown = span(of: days)
-            guard starts.count(where: { shown.contains($0) }) > Self.weekMax else { break }
-            days.remove(at: days[0].ms < view.day.ms ? 0 : days.count - 1)
+            return starts.count(where: { shown.contains($0) })
+        }
+        var days = week
+        while days.count > 1, booked(on: days) > Self.weekMax {
+            var fewer = days
+            fewer.remove(at: days[0].ms < view.day.ms ? 0 : days.count - 1)
+            guard booked(on: fewer) > 0 else { break }
+            days = fewer
         }
         let kept = days.map(\.ms)
         return (days, week.filter { !kept.contains($0.ms) })
