@@ -127,8 +127,12 @@ import Testing
             try await net[0].enrol(.privacyOfficer).setPolicy(treatingOnly: true)
             let doctor = try await net[0].enrol(.practitioner)
             _ = try await open(["identifier": "Patient/ada"], as: doctor)
-            _ = try await doctor.page("/fhir/Patient/ada")
-            try await ada.wait("/inbox", for: "emergency")
+            for _ in 0..<3 { _ = try await doctor.page("/fhir/Patient/ada") }
+            let inbox = try await ada.wait("/inbox", for: "A clinician here opened records")
+            #expect(!inbox.shows("Another member opened"))
+            let notices = try await ada.get("/api/v1/inbox").json.items("notices")
+            let kinds = notices.compactMap { $0.at("kind") }.filter { $0.hasPrefix("emergency") }
+            #expect(kinds == ["emergency-here"])
         }
     }
 

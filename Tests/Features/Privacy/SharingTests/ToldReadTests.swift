@@ -266,11 +266,11 @@ struct ToldReadTests {
         ada.own = [subject]
         let kinds = try await access.notices(for: ada, sinceMs: nil).map(\.kind)
         #expect(kinds.count { $0 == .read } == AccessControl.noticesMax)
-        for kind in [Notice.Kind.emergency, .erased, .refused, .more] {
+        for kind in [Notice.Kind.emergencyHere, .erased, .refused, .more] {
             #expect(kinds.count { $0 == kind } == 1)
         }
         let onHome = try await access.notices(for: ada, sinceMs: nil, latestMax: 0).map(\.kind)
-        #expect(onHome.contains(.emergency) && !onHome.contains(.read))
+        #expect(onHome.contains(.emergencyHere) && !onHome.contains(.read))
         try await test.stop()
     }
 

@@ -84,7 +84,15 @@ extension AccessControl {
             }
         }
         notices.removeAll { $0.atMs < since && !$0.kind.isAwaited }
-        return notices.sorted { ($0.atMs, $0.about) > ($1.atMs, $1.about) }
+        notices.sort { ($0.atMs, $0.about) > ($1.atMs, $1.about) }
+        return Self.withoutRepeatedEmergencies(notices)
+    }
+
+    /// Each read in an emergency makes a notice, of which the first in the list stands for all.
+    private static func withoutRepeatedEmergencies(_ notices: [Notice]) -> [Notice] {
+        let kinds: [Notice.Kind] = [.emergency, .emergencyHere]
+        var told = Set<String>()
+        return notices.filter { !kinds.contains($0.kind) || told.insert($0.about).inserted }
     }
 
     /// Notices of recovery keys that others have proposed or issued for a person, until those keys
@@ -151,8 +159,9 @@ extension AccessControl {
         if receipt.rule == AccessStep.emergency.rawValue, !receipt.hasTold,
             receipt.kind != AccessNote.Kind.refusal.rawValue
         {
-            return Notice(
-                kind: .emergency, atMs: try seenMs(receipt), about: Hex.encode(receipt.basis))
+            let kind: Notice.Kind =
+                Identifier(receipt.member) == member ? .emergencyHere : .emergency
+            return Notice(kind: kind, atMs: try seenMs(receipt), about: Hex.encode(receipt.basis))
         }
         let kind: Notice.Kind =
             switch AccessNote.Kind(rawValue: receipt.kind) {

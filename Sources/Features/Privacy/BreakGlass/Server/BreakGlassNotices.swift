@@ -77,10 +77,17 @@ extension Notice.Kind {
     ) { about in
         "another member opened records in an emergency: \(about)"
     }
+    /// A clinician of this member opened one's records in an emergency: its id.
+    package static let emergencyHere = Notice.Kind(
+        "emergency-here", headline: "A clinician here opened records in an emergency"
+    ) { about in
+        "a clinician here opened records in an emergency: \(about)"
+    }
 }
 
 extension BreakGlassFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
         .emergencyAwaits, .emergencyOverdue, .emergencyEscalated, .emergencyReviewed, .emergency,
+        .emergencyHere,
     ]
 }

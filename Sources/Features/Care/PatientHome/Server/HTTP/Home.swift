@@ -13,7 +13,8 @@ extension HomeHandler {
     private static let resultsShown = 3
     /// The notices for which no feature has a section on the home page.
     private static let noticePaths = [
-        "emergency": "/inbox", "release-awaits": "/releases", "peer-message": "/peer-support",
+        "emergency": "/inbox", "emergency-here": "/inbox", "release-awaits": "/releases",
+        "peer-message": "/peer-support",
     ]
 
     func home(around others: [PageSection]) async throws -> [PageSection] {
