@@ -196,7 +196,11 @@ package final class StorageSupervisor: BackendSupervisor {
     }
 
     package func backedUp(_ record: PackRecord) async -> [UInt8]? {
-        guard let source = source.withLock({ $0 }) else { return nil }
+        // Generic, so that reading does not wrap the stored function in further thunks.
+        func value<Value: Sendable>(of mutex: borrowing Mutex<Value>) -> Value {
+            mutex.withLock { $0 }
+        }
+        guard let source = value(of: source) else { return nil }
         return await FailureLog.attempt("reading a pack from the backup") {
             try await source(record)
         }
