@@ -48,22 +48,16 @@ UNITS = {"cpu_seconds": ("CPU ms", 1000), "written_bytes": ("kB written", 0.001)
          "written_pages": ("Pages written", 1), "opened_versions": ("Versions opened", 1)}
 # What --check lets grow, with the reason. This list should only shrink.
 KNOWN_TO_GROW = {
-    "doctor: GET /fhir": "it lists the doctor's patients, who are ten times as many",
+    "doctor: GET /fhir": "its total counts up to 200 patients",
     "doctor: GET /fhir/Patient?_count=10": "the same",
     "doctor: GET /fhir/Observation?_sort=-_lastUpdated&_count=10": "the same",
-    "doctor: GET /fhir/Observation/_history?_count=10": "it sorts a type that has fewer than 20,000 records",
     "doctor: GET /care/cash-book?month": "it reads each visit of its month",
     "doctor: GET /care/cash-book.csv": "the same",
     "doctor: GET /care/cash-book.csv?month": "the same",
     "doctor: GET /care/invoices?earlier": "it looks through up to 250 closed visits",
     "pharmacist: GET /pharmacy": "a small hospital does not fill its page, whose lines each look up a team",
-    "patient: GET /inbox": "it reads audit events until it has 500 notices",
-    "patient: GET /home": "the same",
     "patient: GET /patients/{id}/test-results (long chart)": "a short chart may not fill its page",
-    "patient: GET /patients/{id}/access-log (long chart)": "it looks up each record that its events name",
-    "officer: GET /access-report": "it reviews every read of its period",
-    "officer: GET /access-report?days": "the same",
-    "officer: GET /api/v1/access/report": "the same"}
+    "patient: GET /patients/{id}/access-log (long chart)": "it looks up the records of its short lines"}
 
 
 def free_port() -> int:
