@@ -27,16 +27,6 @@ struct LabelTests {
         #","status":"final","subject":{"reference":"Patient/\#(patient)"}"#
     }
 
-    @Test func labellingManyMedicinesDoesNotDeepenTheStack() {
-        let labels = MedicineLabels()
-        labels.use { _ in
-            var local = 0
-            return withUnsafePointer(to: &local) { ["\(UInt(bitPattern: $0))"] }
-        }
-        let addresses = (0..<1_000).flatMap { _ in labels.classes(of: "aspirin") }
-        #expect(Set(addresses).count == 1)
-    }
-
     @Test func derivedRecordsInheritAndKeysFollowTheLabel() async throws {
         try await ErasureStage.with { stage in
             let (patient, observations) = try await stage.patient()

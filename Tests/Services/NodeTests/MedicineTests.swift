@@ -40,6 +40,16 @@ struct MedicineTests {
     }
 
     /// What a pharmacy mixes has no code of its own.
+    @Test func labellingManyMedicinesDoesNotDeepenTheStack() {
+        let labels = MedicineLabels()
+        labels.use { _ in
+            var local = 0
+            return withUnsafePointer(to: &local) { ["\(UInt(bitPattern: $0))"] }
+        }
+        let addresses = (0..<1_000).flatMap { _ in labels.classes(of: "aspirin") }
+        #expect(Set(addresses).count == 1)
+    }
+
     @Test func aMedicineWithoutANameIsAsSensitiveAsWhatIsInIt() async throws {
         try await ErasureStage.with { stage in
             let patient = try await stage.create("Patient")
