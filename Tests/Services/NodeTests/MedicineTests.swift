@@ -39,7 +39,6 @@ struct MedicineTests {
             type: "Medication", id: medicine, body: Array(body.utf8), stage.node.request())
     }
 
-    /// What a pharmacy mixes has no code of its own.
     @Test func labellingManyMedicinesDoesNotDeepenTheStack() {
         let labels = MedicineLabels()
         labels.use { _ in
@@ -50,6 +49,7 @@ struct MedicineTests {
         #expect(Set(addresses).count == 1)
     }
 
+    /// What a pharmacy mixes has no code of its own.
     @Test func aMedicineWithoutANameIsAsSensitiveAsWhatIsInIt() async throws {
         try await ErasureStage.with { stage in
             let patient = try await stage.create("Patient")
