@@ -91,11 +91,14 @@ final class TwoNodes: Sendable {
             get { given.withLock { $0 } }
             set { given.withLock { $0 = newValue } }
         }
-        private let travel = Mutex<(@Sendable (Int) -> Void)?>(nil)
+        private struct Travel {
+            var onTheWay: (@Sendable (Int) -> Void)?
+        }
+        private let travel = Mutex(Travel())
         /// Called while a message of so many bytes is on its way.
         var onTheWay: (@Sendable (Int) -> Void)? {
-            get { travel.withLock { $0 } }
-            set { travel.withLock { $0 = newValue } }
+            get { travel.withLock { $0.onTheWay } }
+            set { travel.withLock { $0.onTheWay = newValue } }
         }
         /// So many messages of the stream pass, the others wait on the way.
         var passes: Int {

@@ -108,6 +108,12 @@ struct CodeRuleTests {
         expectNone(Repository.written.flatMap(TupleAssignments.findings))
     }
 
+    @Test func noLockHoldsABareFunction() {
+        let aliases = Set(Repository.written.flatMap { GuardedFunctions.aliases(in: $0) })
+        expectNone(
+            Repository.written.flatMap { GuardedFunctions.findings(in: $0, aliases: aliases) })
+    }
+
     @Test func importsPointDownwards() {
         let found = Repository.sources.flatMap(Imports.findings)
         expectNone(found)

@@ -118,6 +118,19 @@ struct RuleSelfTests {
     }
 
     @Test(arguments: [
+        ("Mutex<(@Sendable () -> Void)?>(nil)", 1), ("Watched<(count: Int, run: () -> Int)>", 1),
+        ("typealias Run =\n    @Sendable () -> Void\nlet run = Mutex<Run?>(nil)", 1),
+        ("typealias Run = (Int) throws -> Void\nlet run: Mutex<Job.Run>", 1),
+        ("typealias Pair = (Int, Int)\nfunc f(_: Mutex<Pair>) -> Int", 0),
+        ("Mutex<[@Sendable () -> Void]>([])", 0), ("func f(_: Mutex<Set<Int>>) -> Int", 0),
+    ])
+    func guardedFunctionsAreSeen(_ text: String, _ count: Int) {
+        let source = file("a.swift", text)
+        let aliases = Set(GuardedFunctions.aliases(in: source))
+        #expect(GuardedFunctions.findings(in: source, aliases: aliases).count == count)
+    }
+
+    @Test(arguments: [
         ("Core/Ordering", "import LedgerCore", false), ("Core/Ordering", "import Contracts", false),
         ("Core/Contracts", "import Vault", false),
         ("Core/Contracts", "package import LedgerCore", true),

@@ -26,9 +26,6 @@ struct SharedPartTests {
         Pattern(
             texts: [#""effectiveDateTime", "performed"#, #""onsetDateTime", "authoredOn""#],
             use: "`clinicalDate`", within: "Sources/Features/"),
-        Pattern(
-            texts: ["Mutex<@Sendable", "Mutex<(@Sendable"],
-            use: "a struct around the closure; see `Addressee`"),
         Pattern(texts: [#""replaced-by""#], use: "`PatientLink`", except: "/PatientLink.swift"),
         Pattern(texts: ["struct ExactDecimal"], use: "`ExactDecimal`", except: "/FHIRPath/"),
         Pattern(texts: ["urn:cairn:hl7v2"], use: "an `IsolateSource`", within: "Sources/API/"),

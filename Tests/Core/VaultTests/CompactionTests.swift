@@ -126,7 +126,7 @@ import Testing
     /// catalogue names stays.
     @Test func aLookupStoreThatFailsCostsNothing() async throws {
         final class Fault: Sendable {
-            let next = Mutex<(@Sendable () -> Void)?>(nil)
+            let pending = Mutex<[@Sendable () -> Void]>([])
         }
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
@@ -138,12 +138,12 @@ import Testing
             stage.fixture.configuration, storageRootKey: stage.fixture.root,
             signer: CatalogueSigner(
                 sign: {
-                    fault.next.withLock { $0.take() }?()
+                    fault.pending.withLock { $0.popLast() }?()
                     return try signer.sign($0)
                 }, verify: signer.verify))
         let work = try vault.destroyKeys(
             of: [stage.versions[1].locator], for: ErasedStage.erasure, plan: [])
-        fault.next.withLock { $0 = { vault.catalogue.close() } }
+        fault.pending.withLock { $0.append { vault.catalogue.close() } }
         await #expect(throws: (any Error).self) { try await vault.removeBytes(of: work) }
         vault.close()
 

@@ -12,10 +12,14 @@ package final class StorageSupervisor: BackendSupervisor {
     /// Gives a whole encrypted pack; `nil` if it does not have it.
     package typealias PackSource = @Sendable (PackRecord) async throws -> [UInt8]?
 
+    fileprivate struct Backup {
+        var source: PackSource?
+    }
+
     let directory: DataDirectory
     let ownership: BackendOwnership
     let census = Mutex(PackCensus())
-    let source = Mutex<PackSource?>(nil)
+    fileprivate let backup = Mutex(Backup())
     let isIndexOutdated = Atomic(false)
     /// Held for a survey.
     let surveying = KeyedLock<Bool>()
@@ -196,11 +200,7 @@ package final class StorageSupervisor: BackendSupervisor {
     }
 
     package func backedUp(_ record: PackRecord) async -> [UInt8]? {
-        // Generic, so that reading does not wrap the stored function in further thunks.
-        func value<Value: Sendable>(of mutex: borrowing Mutex<Value>) -> Value {
-            mutex.withLock { $0 }
-        }
-        guard let source = value(of: source) else { return nil }
+        guard let source = backup.withLock({ $0 }).source else { return nil }
         return await FailureLog.attempt("reading a pack from the backup") {
             try await source(record)
         }
@@ -218,7 +218,7 @@ extension Vault {
 
     /// Sets where packs come from that have too few fragments left. The vault verifies them.
     package func refill(from source: @escaping StorageSupervisor.PackSource) {
-        storageSupervisor?.source.withLock { $0 = source }
+        storageSupervisor?.backup.withLock { $0.source = source }
     }
 
     /// Reads all labels and finishes counting, so that `health` is up to date.

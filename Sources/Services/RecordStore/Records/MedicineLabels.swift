@@ -5,17 +5,14 @@ package final class MedicineLabels: Sendable {
     /// Gives the sensitivity classes of a medicine's name.
     package typealias Source = @Sendable (String) -> Set<String>
 
-    private let source = Mutex<Source?>(nil)
+    private struct Formulary {
+        var classes: Source = { _ in [] }
+    }
+
+    private let formulary = Mutex(Formulary())
 
     /// Applies to every later write and relabelling.
-    package func use(_ source: @escaping Source) { self.source.withLock { $0 = source } }
+    package func use(_ source: @escaping Source) { formulary.withLock { $0.classes = source } }
 
-    func classes(of name: String) -> Set<String> {
-        // Generic, because `withLock` on a known function type writes the function back inside two
-        // more thunks, so that each call is slower and deeper than the last.
-        func value<Value: Sendable>(of mutex: borrowing Mutex<Value>) -> Value {
-            mutex.withLock { $0 }
-        }
-        return value(of: source)?(name) ?? []
-    }
+    func classes(of name: String) -> Set<String> { formulary.withLock { $0 }.classes(name) }
 }
