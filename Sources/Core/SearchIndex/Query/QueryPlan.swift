@@ -16,7 +16,7 @@ struct QueryPlan {
     let remaining: CompiledClause
     /// After this many candidates the next plan is tried from the start.
     var candidatesMax = Int.max
-    /// The rows that the plan collects, if they may be too many.
+    /// The rows that the plan collects, if they may be too many. A walk reads only those.
     var collected: SoughtRows?
     /// Whether it is `SortOrder.walk`.
     var followsFirstKey = false

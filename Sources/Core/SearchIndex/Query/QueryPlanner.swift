@@ -122,12 +122,27 @@ struct QueryPlanner {
     var pagePlans: [QueryPlan] {
         guard !order.hasKeys else {
             // Sorting by keys takes every match, unless an index has the order of the first.
-            return [walk].compactMap(\.self) + plans(.creation, after: nil)
+            return walks + plans(.creation, after: nil)
         }
         let plans = plans(query.sort, after: cursor)
         guard plans.count > 1, var first = plans.last else { return plans }
         first.candidatesMax = planning.walkMax
         return [first] + plans
+    }
+
+    /// The plans that follow the first key of the sort. The results of one code may be many, and
+    /// yet rare among the latest. So if the first rows do not fill a page, the driver's ids are
+    /// collected, and the walk begins again and reads only their rows.
+    private var walks: [QueryPlan] {
+        guard let walk else { return [] }
+        guard case .ranges? = order.keys.first?.key.values, let driver, driver.sought.found == nil,
+            !clauses.contains(where: \.followsReferences)
+        else { return [walk] }
+        var brief = walk
+        brief.candidatesMax = planning.walkMax / 4 + query.limit
+        var narrowed = walk
+        narrowed.collected = driver.sought
+        return [brief, narrowed]
     }
 
     /// The plan that follows the first key of the sort, if that may be quicker than reading every
@@ -194,7 +209,8 @@ struct QueryPlanner {
     func isTooMuch(_ plan: QueryPlan) throws -> Bool {
         guard let sought = plan.collected, sought.found == nil else { return false }
         let ids = try estimate(sought.seek, upTo: planning.collectMax)
-        guard ids.count < planning.collectMax else { return true }
+        // A walk can do without the ids.
+        guard ids.count < planning.collectMax else { return !plan.followsFirstKey }
         if !sought.seek.isEstimated { sought.found = ids.sortedUniquely() }
         return false
     }

@@ -26,6 +26,9 @@ struct QueryRun {
 
     let matcher: Matcher
 
+    /// Passing so many keys costs about as much as reading one of the rows that a walk collected.
+    private static let keysPerCollectedRow = 100
+
     /// The first `count` of a query's matches and those of earlier queries. It judges no candidate
     /// that sorts behind them.
     func first(_ count: Int, of planner: QueryPlanner, joining earlier: Best) throws -> Best {
@@ -143,14 +146,20 @@ struct QueryRun {
         var candidates = 0
         var ending = Ending.stopped
         var keys = 0
+        // Millions of keys may be looked up in it.
+        let collected: Set<Int64>? =
+            if plan.followsFirstKey, let ids = plan.collected?.found { Set(ids) } else { nil }
+        let keysMax = collected.map { Self.keysPerCollectedRow * $0.count } ?? plan.keysMax
         let isComplete = try plan.forEach(matcher.postings) { key in
             keys += 1
-            guard keys <= plan.keysMax else {
+            guard keys <= keysMax else {
                 ending = .usedUp
                 return .endScan
             }
             let next = step(key)
-            return next == .read && !plan.considers(key.resource) ? .skip : next
+            guard next == .read else { return next }
+            let canMatch = collected?.contains(key.resource) ?? plan.considers(key.resource)
+            return canMatch ? .read : .skip
         } _: { candidate in
             candidates += 1
             if candidates == 1 { _ = matcher.isLate() }
