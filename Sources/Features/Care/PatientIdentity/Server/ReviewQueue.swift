@@ -15,7 +15,15 @@ struct QueuedPair: Sendable {
 /// stop. A pair is checked again whenever it is read.
 final class ReviewQueue: Sendable {
     private struct State {
-        var scores: [PatientPair: Double] = [:]
+        var scores: [PatientPair: Double] = [:] {
+            didSet {
+                ranked = nil
+                scoreChanges += 1
+            }
+        }
+        /// The pairs of `scores`, the likeliest first; `nil` until they are sorted again.
+        var ranked: [PatientPair]?
+        var scoreChanges = 0
         /// The Patients that were written since the last pass began; `nil` if all are to compare.
         var changed: Set<Identifier>?
         /// One Patient of each pair that only a link or a decision keeps out of the queue. Those
@@ -82,13 +90,23 @@ final class ReviewQueue: Sendable {
     /// The first pairs of which a reader may see both Patients, the likeliest first. Two people
     /// appear once, however many linked Patients they have. It audits nothing.
     func pairs(for reader: RecordReader, atMost count: Int) throws -> [QueuedPair] {
-        let all = state.withLock { $0.scores }.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+        let all = rankedPairs()
         let scope = reader.scope
         return try reader.records.index.ask { index in
             try index.judging("Patient", in: scope) { admits in
-                try first(count, of: all.map(\.key), admits: admits)
+                try first(count, of: all, admits: admits)
             }
         }
+    }
+
+    /// It sorts outside the lock, for which each write of a Patient waits.
+    private func rankedPairs() -> [PatientPair] {
+        let known = state.withLock { $0 }
+        if let ranked = known.ranked { return ranked }
+        let sorted = known.scores.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+        let ranked = sorted.map(\.key)
+        state.withLock { if $0.scoreChanges == known.scoreChanges { $0.ranked = ranked } }
+        return ranked
     }
 
     private func first(_ count: Int, of all: [PatientPair], admits: (Identifier) throws -> Bool)
