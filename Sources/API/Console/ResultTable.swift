@@ -88,7 +88,8 @@ struct ResultTable {
     }
 
     private func cells(_ row: [Measurement], days: [String], hasEarlier: Bool, _ html: inout HTML) {
-        var cells = days.map { day in row.filter { $0.day == day } }
+        let byDay = Dictionary(grouping: row, by: \.day)
+        var cells = days.map { byDay[$0] ?? [] }
         let earlier = row.filter { !days.contains($0.day) && !$0.isCancelled }
         if hasEarlier { cells.append(Array(earlier.prefix(1))) }
         for (place, cell) in cells.enumerated() {
