@@ -44,6 +44,10 @@ package enum ConsoleEndpoints: EndpointProvider {
                     .init(
                         name: "count", summary: "How many of those; 200 by default.",
                         schema: APISchema.integer),
+                    .init(
+                        name: "since",
+                        summary: "Instead: all but the Observations before this time, in ms.",
+                        schema: APISchema.signedInteger),
                 ],
                 problems: [404, 410])
         ) { try await ConsoleHandler($0).patientTimeline() }.translated,

@@ -64,8 +64,6 @@ struct Summary {
     /// When loading began, which limits the time spent on unreadable records.
     private let start = ContinuousClock.now
 
-    /// Most records read per type. It is high because an active one may be of any age.
-    private static let readMax = Timeline.recordsPerTypeMax
     static let types = ["AllergyIntolerance", "Condition", "MedicationRequest"]
 
     init(of patient: Identifier, in reader: RecordReader) async throws {
@@ -86,7 +84,7 @@ struct Summary {
         _ type: String, _ patient: Identifier, _ reader: RecordReader,
         _ body: (Opened) -> Void
     ) async throws -> [Line] {
-        let rows = try reader.compartment(patient).versions(type: type, atMost: Summary.readMax)
+        let rows = try reader.compartment(patient).versions(type: type)
         await reader.bring(rows)
         var unread = [VersionRow]()
         for row in rows.reversed() {

@@ -4,7 +4,6 @@ import ClinicalModel
 import ConsoleKit
 import FHIR
 import HTTPKit
-import Hummingbird
 import LedgerCore
 import LedgerRuntime
 import Localization
@@ -55,8 +54,8 @@ struct Timeline {
         ("administration", ["Claim", "ExplanationOfBenefit", "Coverage", "Account"]),
     ]
 
-    /// The highest `count` of newest records, and how many of one type the summary reads.
-    static let recordsPerTypeMax = 20_000
+    /// The highest `count` of newest records.
+    static let countMax = 20_000
     /// Records that the page draws until its reader asks for more: a few screens of its list.
     static let newestMax = 200
 
@@ -69,7 +68,7 @@ struct Timeline {
     /// What is drawn of one record. Only points are kept, because the records with their embedded
     /// documents might not fit in memory.
     struct Point: Sendable {
-        fileprivate let row: VersionRow
+        let row: VersionRow
         fileprivate let series: Series
         fileprivate let band: (low: String?, high: String?)?
         fileprivate let startMs: Int64
@@ -78,12 +77,12 @@ struct Timeline {
         fileprivate let endMs: Int64
         /// Digits as sent.
         fileprivate let values: [String?]
-        fileprivate var text: String
+        var text: String
         fileprivate let flag: Int
         /// The member that keeps the record, if it is a copy.
         fileprivate let custodian: Identifier?
         /// Whether the record has a `StoredVersion.gap`.
-        fileprivate var hasGap = false
+        var hasGap = false
 
         /// Longest text that is drawn; longer ones are truncated.
         private static let textBytesMax = 256
@@ -288,7 +287,7 @@ struct Timeline {
     }
 
     /// Whether it is a request that the console made, such as for a correction, and not care.
-    fileprivate static func isPaperwork(_ row: VersionRow, _ resource: JSONView) -> Bool {
+    static func isPaperwork(_ row: VersionRow, _ resource: JSONView) -> Bool {
         row.type == "Task"
             && resource["code"]?["coding"]?.first?["system"]?.string?.hasPrefix("urn:cairn:")
                 == true
@@ -300,100 +299,5 @@ struct Timeline {
         guard !said.isEmpty, Reading(resource: resource).mistake == nil else { return 0 }
         if said.contains(where: { $0.hasCode(ClinicalState.criticalFlags) }) { return 2 }
         return said.contains { $0.hasCode(["H", "L", "A", "HU", "LU", "POS"]) } ? 1 : 0
-    }
-}
-
-extension ConsoleHandler {
-    /// GET /patients/{id}/timeline
-    func patientTimeline() async throws -> Response {
-        try parameters.requireOnly(["part", "count"])
-        let part = try parameters.value("part")
-        guard part == nil || part == "newest" else {
-            throw NodeError(.badRequest, "part must be newest", hint: "omit it to get all records")
-        }
-        let count = try newestCount(isNewest: part != nil)
-        let reader = try reader.forPeople()
-        let patient = try await patientRow()
-        let stored = try await reader.opened(patient)
-        let birth = try stored.parsed()["birthDate"]?.filled
-        let types = Timeline.lanes.flatMap(\.types)
-        var rows = [VersionRow]()
-        var hasOlder = false
-        if part == nil {
-            // `versions` adds one to its limit.
-            rows = try types.flatMap {
-                try reader.compartment(patient.record).versions(type: $0, atMost: .max - 1)
-            }
-        } else {
-            (rows, hasOlder) = try reader.compartment(patient.record).latest(
-                types: types, atMost: count)
-            rows.reverse()
-        }
-        var timeline = Timeline(try MemberNames(node))
-        let waiting = records.state.pending
-        timeline.pending = rows.filter { waiting.contains(record: $0.record) }.map(\.reference)
-        let waits = try await reader.waits(among: rows)
-        for var point in try await points(rows, reader, interpreting(for: stored)).joined() {
-            if let caveat = waits[point.row.record]?.caveat, point.text == "active" {
-                point.text = translated(caveat)
-            }
-            timeline.add(point)
-        }
-        return Response.guarded(
-            Response.json(timeline.json(birth: birth, hasOlder: hasOlder), isFHIR: false))
-    }
-
-    /// How many of the newest records the query asks for.
-    private func newestCount(isNewest: Bool) throws -> Int {
-        guard let text = try parameters.value("count") else { return Timeline.newestMax }
-        guard isNewest, let count = Int(text), (1...Timeline.recordsPerTypeMax).contains(count)
-        else {
-            throw NodeError(
-                .badRequest, "count must be from 1 to \(Timeline.recordsPerTypeMax)",
-                hint: "use it with part=newest")
-        }
-        return count
-    }
-
-    /// Reads versions on all cores, in order.
-    private func points(
-        _ rows: [VersionRow], _ reader: RecordReader,
-        _ interpret: @escaping @Sendable (JSONView) -> Interpretation
-    ) async throws -> [[Timeline.Point]] {
-        let size = 256
-        let nowMs = Int64(clamping: reader.records.clock())
-        let start = ContinuousClock.now
-        let starts = stride(from: 0, to: rows.count, by: size)
-        return try await withThrowingTaskGroup(of: (Int, [Timeline.Point]).self) { group in
-            for first in starts {
-                group.addTask {
-                    var part = [Timeline.Point]()
-                    let rows = Array(rows[first..<min(first + size, rows.count)])
-                    await reader.bring(rows)
-                    var shares = Set<Digest>()
-                    for row in rows {
-                        do {
-                            let stored = try await reader.opened(row, inForce: shares)
-                            if let share = stored.sidecar.origin?.share { shares.insert(share) }
-                            let resource = try stored.parsed()
-                            if Timeline.isPaperwork(row, resource) { continue }
-                            let custodian = stored.sidecar.origin?.custodian
-                            var point = Timeline.Point(
-                                row, resource, custodian: custodian, nowMs: nowMs, interpret)
-                            point.hasGap = stored.gap != nil
-                            part.append(point)
-                        } catch let error as NodeError where error.isOfOne(since: start) {
-                            let found = try reader.records.index.found(record: row.record)
-                            let custodian = found.flatMap(reader.access.custodian)
-                            part.append(Timeline.Point(unread: row, custodian: custodian))
-                        }
-                    }
-                    return (first, part)
-                }
-            }
-            var parts = [(Int, [Timeline.Point])]()
-            for try await part in group { parts.append(part) }
-            return parts.sorted { $0.0 < $1.0 }.map(\.1)
-        }
     }
 }

@@ -15,15 +15,12 @@ package struct CompartmentReader: Sendable {
     private var index: RecordIndex { reader.records.index }
 
     /// The newest, not deleted versions of one type in a patient's compartment, oldest record
-    /// first, to be opened. Where there are more than the limit, those that changed last.
+    /// first, to be opened.
     ///
     /// - Parameter onlyActive: whether prescriptions that are over may be left out.
-    package func versions(
-        type: String, atMost limit: Int, onlyActive: Bool = false
-    ) throws -> [VersionRow] {
+    package func versions(type: String, onlyActive: Bool = false) throws -> [VersionRow] {
         let person = try reader.combined(patient)
-        var query = IndexQuery(
-            type: type, clauses: [.subject(anyOf: person.subjects)], limit: limit + 1)
+        var query = IndexQuery(type: type, clauses: [.subject(anyOf: person.subjects)], limit: .max)
         if onlyActive {
             let over = ["cancelled", "completed", "stopped"].map(TokenMatch.anySystem)
             query.clauses.append(.token(parameter: "status", anyOf: over, negated: true))
@@ -33,25 +30,20 @@ package struct CompartmentReader: Sendable {
         }
         // Decide each row only once: copies are decided singly, and a page has thousands.
         let all = try index.rows(query, in: .whole)
-        if all.count <= limit {
-            var notes: [Identifier: AccessNote] = [:]
-            for found in all {
-                let (decision, subject) = try reader.judge(found, .read)
-                guard decision.isPermitted else { continue }
-                var note = AccessNote(.opening, of: subject, decision)
-                note.custodian = reader.access.custodian(of: found)
-                notes[found.row.record] = note
-            }
-            let shown = try reader.duplicates.removed(
-                from: all.filter { notes[$0.row.record] != nil }, of: person)
-            for found in shown {
-                if let note = notes[found.row.record] { try reader.audit(note, of: found) }
-            }
-            return shown.map(\.row)
+        var notes: [Identifier: AccessNote] = [:]
+        for found in all {
+            let (decision, subject) = try reader.judge(found, .read)
+            guard decision.isPermitted else { continue }
+            var note = AccessNote(.opening, of: subject, decision)
+            note.custodian = reader.access.custodian(of: found)
+            notes[found.row.record] = note
         }
-        let found = try index.rows(query, in: reader.scope)
-        guard found.count > limit else { return try noted(found, of: person) }
-        return try newest(type: type, atMost: limit).reversed()
+        let shown = try reader.duplicates.removed(
+            from: all.filter { notes[$0.row.record] != nil }, of: person)
+        for found in shown {
+            if let note = notes[found.row.record] { try reader.audit(note, of: found) }
+        }
+        return shown.map(\.row)
     }
 
     /// A patient's most recently changed records of one type, newest first.
@@ -60,11 +52,7 @@ package struct CompartmentReader: Sendable {
         let query = IndexQuery(
             type: type, clauses: [.subject(anyOf: person.subjects)], sort: .lastUpdatedDescending,
             limit: limit)
-        return try noted(index.rows(query, in: reader.scope), of: person)
-    }
-
-    private func noted(_ found: [FoundRecord], of person: CombinedPatient) throws -> [VersionRow] {
-        try reader.duplicates.removed(from: found, of: person)
+        return try reader.duplicates.removed(from: index.rows(query, in: reader.scope), of: person)
             .filter { try reader.authorize(.opening, $0) }.map(\.row)
     }
 

@@ -29,9 +29,6 @@ package struct PatientHistory: Sendable {
     private let patient: Identifier
     private let reader: RecordReader
 
-    /// Far more of one type than anybody has, even with the duplicates from imported documents.
-    package static let recordsMax = 10_000
-
     /// - Parameter patient: the record of any of her Patients.
     package init(of patient: Identifier, _ reader: RecordReader) {
         self.patient = patient
@@ -67,7 +64,8 @@ package struct PatientHistory: Sendable {
         return listing
     }
 
-    private func newest(_ type: String, _ filters: [CodeFilter] = [], _ limit: Int = recordsMax)
+    /// Without a limit it reads all, because one that holds now may be of any age.
+    private func newest(_ type: String, _ filters: [CodeFilter] = [], _ limit: Int = Int(Int32.max))
         async throws -> Listing
     {
         let (rows, hasOlder) = try reader.compartment(patient)

@@ -27,9 +27,6 @@ package struct PatientOverview {
     package private(set) var gaps: [String] = []
 
     private static var hidden: String { localized("Not shown to your role") }
-    /// Most records read per type: far more allergies than anybody has, even with the duplicates
-    /// from imported documents.
-    private static let recordsMax = 2_000
     /// How many weight Observations are searched for one that has a value.
     private static let weightsMax = 5
 
@@ -70,13 +67,10 @@ package struct PatientOverview {
 
     private mutating func readAllergies(_ record: Identifier, _ reader: RecordReader) async throws {
         let type = "AllergyIntolerance"
-        let rows = try reader.compartment(record).versions(type: type, atMost: Self.recordsMax)
+        let rows = try reader.compartment(record).versions(type: type)
         let (versions, unread) = try await reader.readable(rows)
         if reader.rolesHide(type) { gaps.append(Self.hidden) }
         if unread > 0 { gaps.append(localized("Some records cannot be read at the moment")) }
-        if rows.count == Self.recordsMax {
-            gaps.append(localized("Only the newest records were read"))
-        }
         var comparison = AllergyComparison<Allergy>()
         var current = [Allergy]()
         for stored in versions {

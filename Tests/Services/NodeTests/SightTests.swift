@@ -161,25 +161,6 @@ struct SightTests {
         }
     }
 
-    /// A record that is too long for a page ends with what is new.
-    @Test func truncatedListKeepsTheMostRecentlyChangedRecords() async throws {
-        try await ErasureStage.with { stage in
-            let patient = try await stage.create("Patient")
-            var ids = [String]()
-            for _ in 1...3 {
-                ids.append(try await stage.create("Observation", Self.about(patient)))
-            }
-            for (limit, expected) in [(2, Array(ids[1...])), (3, ids)] {
-                let rows = try await Viewer(stage.node.node, [.nurse]).request { reader in
-                    let record = try await reader.read(type: "Patient", id: patient).row.record
-                    return try reader.compartment(record).versions(
-                        type: "Observation", atMost: limit)
-                }
-                #expect(rows.map(\.fhirID) == expected)
-            }
-        }
-    }
-
     /// A rule that denies one year also hides earlier versions dated in that year.
     @Test func dateRulesUseEachVersionsOwnClinicalDate() async throws {
         try await ErasureStage.with { stage in

@@ -31,6 +31,8 @@ let loading;
 let loadingOlder = Promise.resolve();
 /** How many of the newest records were last asked for. */
 let newest = 200;
+/** Once a span was loaded, its start. Only Observations before it are then missing. */
+let since = Infinity;
 let data;
 let timeline;
 let shown = [];
@@ -140,11 +142,15 @@ function follow() {
   else panel.close();
 }
 
+/** When a button's span begins. */
+const spanStart = (button) => Date.now() - (Number(button.dataset.span) || Infinity) * 86_400_000;
+
 function pressed() {
   const length = Math.round((timeline.span[1] - timeline.span[0]) / 86_400_000);
   for (const button of document.querySelectorAll("[data-span]")) {
     const days = Number(button.dataset.span) || Math.round((timeline.whole[1] - timeline.whole[0]) / 86_400_000);
-    button.setAttribute("aria-pressed", String(!data.hasOlder && Math.abs(length - days * 1.02) < days * 0.03));
+    const isLoaded = !data.hasOlder || since <= spanStart(button);
+    button.setAttribute("aria-pressed", String(isLoaded && Math.abs(length - days * 1.02) < days * 0.03));
   }
 }
 
@@ -158,7 +164,7 @@ document.addEventListener("click", async (event) => {
   const button = event.target.closest("button");
   if (!button || !timeline) return;
   if (button.dataset.span) {
-    await needOlder();
+    await needSince(spanStart(button));
     timeline.days(Number(button.dataset.span) || 0);
   }
   if (button.dataset.zoom) timeline.zoom(button.dataset.zoom === "in" ? 0.5 : 2);
@@ -195,7 +201,7 @@ document.addEventListener("keydown", (event) => {
 });
 
 addEventListener("popstate", follow);
-kind.addEventListener("change", () => { fill(); needOlder(); });
+kind.addEventListener("change", () => { fill(); needSince(["", "Observation"].includes(kind.value) ? -Infinity : Date.now()); });
 more.addEventListener("click", grow);
 
 /** Draws the records. A second call keeps the reader's filter, zoom and place in the list. */
@@ -239,9 +245,11 @@ function show() {
   }
 }
 
-async function load(query) {
+/** `from` is the start of the span that `query` asks for, if it asks for one. */
+async function load(query, from = Infinity) {
   try {
     data = await (await ask(`/patients/${patient}/timeline${query}`)).json();
+    since = from;
     show();
     if (!data.hasOlder) performance.mark("complete");
   } catch (error) {
@@ -255,19 +263,31 @@ function needRecords() {
   return (loading ??= load(`?part=newest&count=${newest}`));
 }
 
-/** Reading a whole chart is slow, so it waits until somebody asks. `query` may choose a part. */
-function needOlder(query = () => "") {
+/** Reading a whole chart is slow, so it waits until somebody asks. One load runs at a time. */
+function needOlder(loadPart, isNeeded = () => true) {
   return (loadingOlder = loadingOlder.then(() => {
-    if (!data?.hasOlder) return;
+    if (!data?.hasOlder || !isNeeded()) return;
     state.textContent = localized("The newest {0} records. Opening older ones…", data.items.length);
-    return load(query());
+    return loadPart();
   }));
 }
 
-/** The query for twice as many records, or for all once that many are as slow. */
+/** Loads all records but the Observations before a time. Those that are drawn already stay. */
+function needSince(time) {
+  return needOlder(() => {
+    if (time === -Infinity) return load("");
+    const oldest = data.items.filter((item) => data.types[item[1]] === "Observation")
+      .reduce((least, item) => Math.min(least, item[4]), time);
+    // A date without a time may begin earlier for the node than it does here.
+    const from = oldest - 86_400_000;
+    return load(`?since=${from}`, from);
+  }, () => time < since);
+}
+
+/** Loads twice as many records. It loads all once that many are as slow, and after a span. */
 function nextPart() {
   newest *= 2;
-  return newest < 10_000 ? `?part=newest&count=${newest}` : "";
+  return load(newest < 10_000 && since === Infinity ? `?part=newest&count=${newest}` : "");
 }
 
 const view = document.getElementById("view-timeline");

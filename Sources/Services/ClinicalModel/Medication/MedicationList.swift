@@ -115,9 +115,6 @@ package struct MedicationList: Sendable {
     /// The types of its entries.
     package static let types = ["MedicationRequest", "MedicationStatement"]
 
-    /// Far more than a lifetime's prescriptions.
-    private static let recordsMax = 100_000
-
     /// - Parameter patient: the record of the Patient.
     package init(of patient: Identifier, in reader: RecordReader, withPast: Bool = false)
         async throws
@@ -137,8 +134,7 @@ package struct MedicationList: Sendable {
         let nowMs = Int64(clamping: reader.records.clock())
         let rows = try (Self.types + ["MedicationDispense"]).flatMap { type in
             try reader.compartment(patient).versions(
-                type: type, atMost: Self.recordsMax,
-                onlyActive: !withPast && type == "MedicationRequest")
+                type: type, onlyActive: !withPast && type == "MedicationRequest")
         }
         let versions = try await open(rows, reader)
         dispenses = try Dispense.byPrescription(

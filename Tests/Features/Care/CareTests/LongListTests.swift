@@ -86,6 +86,31 @@ extension Clinic {
         }
     }
 
+    @Test func aSpanOfTheTimelineOpensNoOlderObservations() async throws {
+        try await Clinic.with { clinic in
+            let subject = #","subject":{"reference":"Patient/41"},"code":{"text":"Zinc"}"#
+            func result(_ id: String, year: Int) -> (String, String, String) {
+                let time = #","status":"final","effectiveDateTime":"\#(year)-01-01""#
+                return ("Observation", id, subject + time)
+            }
+            try await clinic.putAll((0..<60).map { result("old\($0)", year: 2010) })
+            try await clinic.putAll([result("recent", year: 2024)])
+            try await clinic.putAll([
+                ("Condition", "chronic", subject + #","onsetDateTime":"2005-01-01""#)
+            ])
+            let path = "/patients/41/timeline?since="
+            let span = try await clinic.doctor.get(path + "1600000000000")
+            #expect(span.shows(#""recent""#, #""chronic""#, #""hasOlder":true"#))
+            #expect(!span.shows(#""old0""#))
+            try await clinic.requireOpens(atMost: 20, clinic.doctor, path + "1600000000000")
+            let all = try await clinic.doctor.get(path + "-1")
+            #expect(all.shows(#""old0""#, #""hasOlder":false"#))
+            for wrong in ["x", "0&part=newest"] {
+                #expect(try await clinic.doctor.get(path + wrong).status == 400)
+            }
+        }
+    }
+
     @Test func aLargeRecallListsEverybody() async throws {
         try await Clinic.with { clinic in
             let count = Soak.times(210, long: 6_010)

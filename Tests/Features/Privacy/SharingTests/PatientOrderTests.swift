@@ -32,7 +32,7 @@ struct PatientOrderTests {
             AccessRequest(node.caller, purpose: .treat, workstation: "test"),
             node.node.access.trail(), node.node.records)
         let patient = try await reader.read(type: "Patient", id: id).row
-        let rows = try reader.compartment(patient.record).versions(type: "Observation", atMost: 100)
+        let rows = try reader.compartment(patient.record).versions(type: "Observation")
         var weights = Set<String>()
         for row in rows {
             let content = try await reader.opened(row).content
