@@ -160,6 +160,25 @@ extension Clinic {
         }
     }
 
+    @Test func earlierVisitsAddNothingToThisMonthsReport() async throws {
+        try await Clinic.with { clinic in
+            let visit =
+                #","subject":{"reference":"Patient/41"},"status":"finished","#
+                + #""class":{"code":"AMB"},"period":"#
+            let old = #"{"start":"2021-01-10","end":"2021-01-10"}"#
+            try await clinic.putAll([
+                ("Encounter", "now", visit + #"{"start":"\#(moment())"}"#),
+                ("Encounter", "endless", visit + #"{"start":"2021-01-10"}"#),
+                ("Encounter", "ahead", visit + #"{"start":"2090-01-10"}"#),
+            ])
+            let path = Self.book + ".csv"
+            try await clinic.requireFlatCost(of: path) {
+                try await clinic.putAll((0..<200).map { ("Encounter", "old\($0)", visit + old) })
+            }
+            #expect(try await clinic.clerk.get(path).shows(#""Outpatient visit",,1,"#))
+        }
+    }
+
     @Test func aCloseNeedsAReasonForADifferenceAndNoticesLaterMoney() async throws {
         try await Clinic.with { clinic in
             let clerk = clinic.clerk

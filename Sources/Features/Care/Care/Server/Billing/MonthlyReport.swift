@@ -58,10 +58,12 @@ struct MonthlyReport {
         let near = DateMatch(
             .approximately, lowMs: span.lowMs - CashBook.zoneMs,
             highMs: span.highMs + CashBook.zoneMs)
-        // With `near` alone, the index would look at all earlier visits.
         let since = DateMatch(.greaterOrEqual, lowMs: near.lowMs, highMs: near.lowMs)
+        // `near` passes the keys of all earlier visits, which costs more than a few later rows.
+        let isRecent = care.nowMs - span.highMs < Duration.days(31).signedMs
+        let dates = isRecent ? [since] : [near, since]
         let clauses =
-            [near, since].map { IndexClause.date(parameter: "date", anyOf: [$0]) }
+            dates.map { IndexClause.date(parameter: "date", anyOf: [$0]) }
             + IndexClause.counted("Encounter")
         var all = [FoundRecord]()
         for visit in try index.ownRecords("Encounter", clauses) {
