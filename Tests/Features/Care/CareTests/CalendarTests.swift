@@ -118,6 +118,35 @@ extension Clinic {
         }
     }
 
+    @Test func aDayOpensOfOtherDaysOnlyWhatMayOverlapItsOwn() async throws {
+        try await Clinic.with { clinic in
+            func booked(_ id: String, _ start: String, _ end: String) -> (String, String, String) {
+                let elements = """
+                    ,"status":"booked","start":"2090-\(start)","end":"2090-\(end)",
+                    "participant":[{"status":"accepted","actor":{"reference":"Patient/41"}},
+                    {"status":"accepted","actor":{"identifier":
+                    {"system":"\(Records.personSystem)","value":"\(clinic.doctor.id)"}}}]
+                    """
+                return ("Appointment", id, elements)
+            }
+            var all = [
+                booked("night", "02-28T23:45:00Z", "03-01T00:15:00Z"),
+                booked("early", "03-01T00:00:00Z", "03-01T00:20:00Z"),
+                booked("west", "03-01T20:00:00-08:00", "03-01T20:20:00-08:00"),
+            ]
+            for number in 0..<40 {
+                all.append(booked("b\(number)", "02-28T09:00:00Z", "02-28T09:20:00Z"))
+                all.append(booked("l\(number)", "03-02T09:00:00Z", "03-02T09:20:00Z"))
+            }
+            try await clinic.putAll(all)
+            let path = "/care/schedule?day=\(Clinic.day)"
+            let page = try await clinic.clerk.get(path)
+            #expect(page.shows("appointments/early", "appointments/west", "Double booked"))
+            #expect(!page.shows("appointments/night"))
+            try await clinic.requireOpens(atMost: 30, clinic.clerk, path)
+        }
+    }
+
     @Test func aMoveTakesAFreeSlotAndThePatientIsTold() async throws {
         try await Clinic.with { clinic in
             let clerk = clinic.clerk

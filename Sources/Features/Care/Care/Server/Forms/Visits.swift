@@ -192,7 +192,10 @@ extension Chart {
             start.ms >= handler.nowMs - LocalTime.toleranceMs
         else { throw FormError("time", localized("This must not be in the past.")) }
         let endMs = start.adding(.minutes(minutes)).ms
-        let agenda = try await Agenda(fromMs: start.ms, days: 1, handler)
+        let agenda = try await Agenda(
+            during: start.ms...endMs,
+            clinician: values["clinician"].flatMap { Identifier(hex: $0) }, patient: patient,
+            handler)
         if !agenda.isInSession(values["clinician"], start.ms, endMs),
             try Agenda.usesSessions(handler)
         {

@@ -21,6 +21,9 @@ struct Agenda {
     static let slotLengths = 5...480
     /// The statuses of an Appointment that takes up time.
     private static let kept = StatusChange.appointment.states + ["fulfilled", "pending"]
+    private static let dayMs = Duration.days(1).signedMs
+    /// How long before a slot the calendar looks for what lasts into it: beyond `slotLengths`.
+    private static let reachMs = Duration.hours(10).signedMs
 
     /// The booked slots, including appointments that the patient missed.
     private(set) var booked: [Slot] = []
@@ -30,36 +33,84 @@ struct Agenda {
 
     /// Reads a day more at both ends, which covers every time zone.
     init(fromMs: Int64, days: Int, _ handler: CareReader) async throws {
-        let dayMs = Duration.days(1).signedMs
-        try await self.init(fromMs - dayMs...fromMs + Int64(days + 1) * dayMs, handler)
+        let span = fromMs - Self.dayMs...fromMs + Int64(days + 1) * Self.dayMs
+        sessions = try await Self.sessions(in: span, [], handler)
+        try await add([Self.begins(span.lowerBound, span.upperBound)], handler)
     }
 
+    /// The sessions during a period, and what a clinician or a patient may have booked in it.
+    init(
+        during span: ClosedRange<Int64>, clinician: Identifier?, patient: CareRecord,
+        _ handler: CareReader
+    ) async throws {
+        let ids = try handler.ids(of: patient).compactMap { $0 }
+        var people = [
+            IndexClause.reference(
+                parameter: "actor", anyOf: ids.map { ReferenceMatch(type: "Patient", id: $0) })
+        ]
+        if let clinician { people.append(try Self.naming(clinician, handler)) }
+        sessions = try await Self.sessions(in: span, [], handler)
+        try await add(
+            [Self.begins(span.lowerBound - Self.dayMs, span.upperBound), .any(people)], handler)
+    }
+
+    /// The appointments of some days, and of other days only those that may overlap a slot which
+    /// is open or free.
+    ///
     /// - Parameters:
-    ///   - span: when the appointments begin.
+    ///   - span: the days, in the page's zone or else in UTC.
     ///   - person: if given, other clinicians may be left out.
-    init(_ span: ClosedRange<Int64>, of person: Identifier? = nil, _ handler: CareReader)
-        async throws
-    {
+    init(
+        days: [LocalTime], _ span: ClosedRange<Int64>, of person: Identifier?, _ handler: CareReader
+    ) async throws {
         let named = try person.map { [try Self.naming($0, handler)] } ?? []
-        let appointments = try await handler.unaudited(
-            "Appointment", named + Self.isBooked(in: span))
-        booked = try Self.slots(appointments.map { ($0, $0.json, $0.clinician) }, handler)
+        // The clocks may change during the days. Without a zone, each time has its own offset.
+        let spareMs = handler.zone.isKnown ? Duration.hours(2).signedMs : 0
+        let isShown = Self.begins(
+            span.lowerBound - spareMs, span.upperBound + spareMs,
+            isWallClock: !handler.zone.isKnown)
+        let around = span.lowerBound - Self.dayMs...span.upperBound + Self.dayMs
+        sessions = try await Self.sessions(in: around, named, handler)
+        try await add([isShown] + named, handler)
+        let open = booked.filter { StatusChange.appointment.applies(to: $0.record) }
+        let contested = (open + freeSlots(afterMs: handler.nowMs)).filter { slot in
+            days.contains { $0.date == slot.start.date }
+        }
+        guard let first = contested.map(\.start.ms).min(), let last = contested.map(\.endMs).max()
+        else { return }
+        let isNear = Self.begins(first - Self.reachMs, min(last, around.upperBound))
+        try await add([isNear, .not(isShown)] + named, handler)
+    }
+
+    private mutating func add(_ clauses: [IndexClause], _ handler: CareReader) async throws {
+        let appointments = try await handler.unaudited("Appointment", clauses + [Self.isBooked])
+        booked += try Self.slots(appointments.map { ($0, $0.json, $0.clinician) }, handler)
         taken = Dictionary(
             grouping: booked.filter { $0.record.reading.state != "noshow" }, by: \.clinician)
-        sessions = try await Self.sessions(in: span, named, handler)
     }
 
     /// When a person's appointments within a span begin. None is opened.
     static func starts(in span: ClosedRange<Int64>, of person: Identifier, _ handler: CareReader)
         throws -> [Int64]
     {
-        let clauses = [try naming(person, handler)] + isBooked(in: span)
-        return try handler.records.index.ownRecords("Appointment", clauses).map(\.data.dataMs)
+        let clauses = [
+            begins(span.lowerBound, span.upperBound), try naming(person, handler), isBooked,
+            CopyMark.absent,
+        ]
+        let query = IndexQuery(type: "Appointment", clauses: clauses)
+        var starts = [Int64]()
+        try handler.records.index.scan(query, chains: .whole) { starts.append($0.dataMs) }
+        return starts
     }
 
-    private static func isBooked(in span: ClosedRange<Int64>) -> [IndexClause] {
-        let start = DateMatch(.equal, lowMs: span.lowerBound, highMs: span.upperBound)
-        return [.date(parameter: "date", anyOf: [start]), .status(kept + ["noshow"])]
+    private static var isBooked: IndexClause { .status(kept + ["noshow"]) }
+
+    /// Put it first: the index then estimates the other clauses no further than this one.
+    private static func begins(_ fromMs: Int64, _ untilMs: Int64, isWallClock: Bool = false)
+        -> IndexClause
+    {
+        let start = DateMatch(.equal, lowMs: fromMs, highMs: untilMs, isWallClock: isWallClock)
+        return .date(parameter: "date", anyOf: [start])
     }
 
     /// The sessions that touch a span of time, the earliest first.

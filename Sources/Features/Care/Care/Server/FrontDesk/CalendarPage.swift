@@ -208,11 +208,7 @@ struct CalendarPage: CareHandler {
     }
 
     private func grid(_ view: View, days: [LocalTime], today: String) async throws -> TimeGrid {
-        // What began on the day before may last into this one, and the other way round.
-        let spareMs = Duration.hours(zone.isKnown ? 10 : 24).signedMs
-        let shown = span(of: days)
-        let agenda = try await Agenda(
-            shown.lowerBound - spareMs...shown.upperBound + spareMs, of: view.person, care)
+        let agenda = try await Agenda(days: days, span(of: days), of: view.person, care)
         let slots = agenda.booked + agenda.freeSlots(afterMs: nowMs)
         var columns = [TimeGrid.Column]()
         for day in days {
