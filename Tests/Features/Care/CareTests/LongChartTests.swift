@@ -4,6 +4,19 @@ import Testing
 
 @testable import NodeTestSupport
 
+extension Clinic {
+    /// The work of one request. The node's workers count too, so it is asked until they are idle.
+    func work(_ person: TestPerson, _ path: String) async throws -> WorkCounts {
+        var counts = [WorkCounts]()
+        repeat {
+            let before = try site.node.workCounts()
+            try #require(try await person.get(path).status == 200, "\(path)")
+            counts.append(try site.node.workCounts() - before)
+        } while counts.count < 30 && !counts.dropLast().contains(counts[counts.count - 1])
+        return counts[counts.count - 1]
+    }
+}
+
 /// A page about one patient costs what it shows, however long her chart is.
 @Suite(.features) struct LongChartTests {
     /// Enough to fill the longest list, which is the patient's own 500 results.
@@ -15,10 +28,10 @@ import Testing
             try await store(0..<Self.shortLength, clinic)
             let pages = pages(clinic)
             var short = [WorkCounts]()
-            for (person, path) in pages { short.append(try await work(person, path, clinic)) }
+            for (person, path) in pages { short.append(try await clinic.work(person, path)) }
             try await store(Self.shortLength..<Soak.times(2_160, long: 20_000), clinic)
             for ((person, path), before) in zip(pages, short) {
-                let after = try await work(person, path, clinic)
+                let after = try await clinic.work(person, path)
                 #expect(after.openedVersions <= before.openedVersions + 5, "\(path)")
                 #expect(after.indexSteps <= before.indexSteps * 3 / 2 + 2_000, "\(path)")
             }
@@ -49,7 +62,7 @@ import Testing
             "/patients/41", "/patients/41?write=note", "/patients/41/timeline?part=newest",
             "/fhir/Patient/41/$summary", "/fhir/Observation/$lastn?patient=41&max=3",
             "/care/patients/41/medicines", "/care/documents/letter", "/care/patients/41/opinion",
-            "/fhir/Patient/41/$everything?_count=20",
+            "/fhir/Patient/41/$everything?_count=20", "/care/stays/stay", "/care/no-shows/booked",
             "/fhir/Observation?patient=41&_sort=-date&_count=10",
             "/fhir/Observation?patient=41&code=2823-3&_sort=-date&_count=1",
         ]
@@ -66,25 +79,22 @@ import Testing
             + clerks.map { (clinic.clerk, $0) }
     }
 
-    /// The work of one request. The node's workers count too, so it is asked until they are idle.
-    private func work(_ person: TestPerson, _ path: String, _ clinic: Clinic) async throws
-        -> WorkCounts
-    {
-        var counts = [WorkCounts]()
-        repeat {
-            let before = try clinic.site.node.workCounts()
-            try #require(try await person.get(path).status == 200, "\(path)")
-            counts.append(try clinic.site.node.workCounts() - before)
-        } while counts.count < 30 && !counts.dropLast().contains(counts[counts.count - 1])
-        return counts[counts.count - 1]
-    }
-
     private func prescribe(_ clinic: Clinic) async throws {
         let subject = #","subject":{"reference":"Patient/41"}"#
         try await clinic.site.put("Practitioner", "lab")
         try await clinic.site.put(
             "DocumentReference", "letter",
             subject + #","status":"current","content":[{"attachment":{"title":"Letter"}}]"#)
+        try await clinic.site.put(
+            "Encounter", "stay",
+            subject + #","status":"in-progress","class":{"code":"IMP"},"#
+                + #""period":{"start":"\#(moment())"}"#)
+        try await clinic.site.put(
+            "Appointment", "booked",
+            """
+            ,"status":"booked","start":"2020-01-01T09:00:00Z","end":"2020-01-01T09:30:00Z",
+            "participant":[{"actor":{"reference":"Patient/41"},"status":"accepted"}]
+            """)
         for name in ["Metformin", "Ramipril", "Spironolactone", "Warfarin"] {
             try await clinic.site.put(
                 "MedicationStatement", name,

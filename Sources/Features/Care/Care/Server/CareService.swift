@@ -17,11 +17,16 @@ extension Notice.Kind {
 
 /// Holds the state that this feature's pages share, and tells patients of their appointments.
 final class CareService: RecordNoticeSource {
-    /// Locks held from the check that a time, a bed or a patient is free until the write.
+    /// Locks held from the check that a time, a bed or a patient is free until the write, and
+    /// while a reader's recall list is brought up to date.
     let turns = KeyedMutex()
     let drafts: PatientRecordStore<ConsultationDraft>
+    let recalls: KeptRecalls
 
-    init(_ context: NodeContext) { drafts = PatientRecordStore(context) }
+    init(_ context: NodeContext) {
+        drafts = PatientRecordStore(context)
+        recalls = KeptRecalls(context.records.index)
+    }
 
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
         let living = try reader.request.own.sorted().filter {

@@ -70,17 +70,15 @@ package struct DiagnosisGroup: Sendable {
         ])
     }
 
-    /// Matches the Conditions that are `Match.coded`.
-    ///
-    /// - Parameter codings: all that any Condition has.
-    package func isCoded(among codings: [(system: String?, code: String)]) -> IndexClause {
+    /// Those of some codings that make a Condition `Match.coded`.
+    package func matches(among codings: [(system: String?, code: String)]) -> [TokenMatch] {
         let own = icd10
         var matches = [TokenMatch]()
         for (system, code) in codings where includes(code, of: system, icd10: own) {
             let exact = system.map { TokenMatch.exact(system: $0, code: code) }
             matches.append(exact ?? .noSystem(code: code))
         }
-        return .token(parameter: "code", anyOf: matches)
+        return matches
     }
 
     /// Matches Conditions that cannot be `Match.other`, because they have no ICD-10 code.

@@ -4,6 +4,14 @@ import Terminology
 /// The living patients whom one search finds and another does not. It opens only the records that
 /// the index cannot judge, such as a problem with an end date.
 struct Recall {
+    /// The two searches of a list.
+    struct Criteria {
+        let wanted: SearchQuery
+        /// The diagnoses that `wanted` stands for.
+        let group: DiagnosisGroup?
+        let done: SearchQuery
+    }
+
     /// The record for which a patient is listed.
     struct Cause {
         let match: DiagnosisGroup.Match
@@ -43,17 +51,23 @@ struct Recall {
     private(set) var findsNobody = true
 
     private let care: CareReader
+    /// Limits every query to the patients who are judged; empty for all.
+    private let bounds: [IndexClause]
     private var reader: RecordReader { care.reader }
     private var index: RecordIndex { care.records.index }
 
-    /// - Parameter group: the diagnoses that `wanted` stands for.
+    /// - Parameters:
+    ///   - codes: those of the group that any Condition has.
+    ///   - subjects: all that some people's records are filed under; `nil` for everybody.
     init(
-        with wanted: SearchQuery, _ group: DiagnosisGroup?, without done: SearchQuery,
+        _ criteria: Criteria, codes: Set<TokenMatch>, among subjects: Set<Identifier>?,
         _ care: CareReader
     ) async throws {
         self.care = care
-        let candidates = try await findings(of: wanted, standingFor: group)
-        let tests = try await findings(of: done)
+        bounds = subjects.map { [IndexClause.subject(anyOf: Array($0))] } ?? []
+        let group = criteria.group
+        let candidates = try await findings(of: criteria.wanted, standingFor: group, codes)
+        let tests = try await findings(of: criteria.done)
         findsNobody = candidates.bySubject.isEmpty
         // A diagnosis's codes name nobody, so they give a count across patients. Words and other
         // searches may, and then a total tells about somebody whom no page lists.
@@ -76,21 +90,12 @@ struct Recall {
         }
     }
 
-    /// The first of some Patients, by family name. Those without one come last.
-    func first(_ count: Int, of patients: Set<Identifier>) throws -> [VersionRow] {
-        var query = try SearchQuery(type: "Patient", parameters: [("_sort", "family,given,name")])
-            .indexQuery
-        query.limit = count
-        query.wantsTotal = false
-        // More are met soon enough among all Patients.
-        if patients.count <= IndexLimits.alternativesMax {
-            query.clauses = [.record(anyOf: Array(patients))]
-        }
-        return try index.rows(query, in: IndexScope { patients.contains($0.record) }).map(\.row)
+    private func list(_ search: SearchQuery) async throws -> [FoundRecord] {
+        try await reader.list(matching: bounds.reduce(search) { $0.requiring($1) })
     }
 
     private func findings(of search: SearchQuery) async throws -> Findings {
-        let found = try await reader.list(matching: search)
+        let found = try await list(search)
         let plain = found.isEmpty ? [] : try plainRecords(search.type, search.indexQuery.clauses)
         return Findings(
             bySubject: Dictionary(grouping: found, by: \.data.subject),
@@ -99,14 +104,13 @@ struct Recall {
     }
 
     /// Words cannot be sought, so one search tests all of them on each Condition.
-    private func findings(of typed: SearchQuery, standingFor group: DiagnosisGroup?) async throws
-        -> Findings
-    {
+    private func findings(
+        of typed: SearchQuery, standingFor group: DiagnosisGroup?, _ codes: Set<TokenMatch>
+    ) async throws -> Findings {
         guard let group else { return try await findings(of: typed) }
-        let isCoded = group.isCoded(
-            among: try index.ask { try $0.distinctTokens(of: "code", type: "Condition") })
-        let found = try await reader.list(
-            matching: SearchQuery(type: "Condition", parameters: []).requiring(
+        let isCoded = IndexClause.token(parameter: "code", anyOf: Array(codes))
+        let found = try await list(
+            SearchQuery(type: "Condition", parameters: []).requiring(
                 .any([isCoded, .all(typed.indexQuery.clauses), group.isNamed])))
         var judged = [Identifier: DiagnosisGroup.Match]()
         for record in try plainRecords("Condition", [isCoded]) { judged[record] = .coded }
@@ -129,6 +133,7 @@ struct Recall {
     private func plainRecords(_ type: String, _ clauses: [IndexClause]) throws -> Set<Identifier> {
         guard let parameters = Self.plainSearches[type] else { return [] }
         var query = try SearchQuery(type: type, parameters: parameters).indexQuery
+        query.clauses += bounds
         query.clauses += clauses + IndexClause.counted(type) + [CopyMark.absent]
         var records = Set<Identifier>()
         try index.scan(query, chains: .whole) { records.insert($0.record) }

@@ -13,6 +13,13 @@ struct RecallPage: CareHandler {
 
     private typealias Rows = [DiagnosisGroup.Match: (cells: [[Cell]], page: ListPage)]
 
+    /// The requested page of one table.
+    private struct Part {
+        let match: DiagnosisGroup.Match
+        let shown: [KeptRecalls.Member]
+        let page: ListPage
+    }
+
     /// Of one page, which is printed and worked through. Each row opens two records.
     private static let rowsMax = 100
 
@@ -39,10 +46,14 @@ struct RecallPage: CareHandler {
         let others = code.map { code in Units.equivalents(of: code).filter { $0 != code } } ?? []
         let done = ([texts[1]] + others).joined(separator: ",")
         let lists = RecallLists(care: care)
-        let recall = try await Recall(
-            with: lists.query(texts[0]), group, without: lists.query(done, months: months), care)
-        let rows = try await pages(of: recall, showsOthers: showsOthers)
-        let findsNobody = recall.findsNobody
+        let criteria = Recall.Criteria(
+            wanted: try lists.query(texts[0]), group: group,
+            done: try lists.query(done, months: months))
+        let recall = try await RecallMembers(of: list.stored.row, criteria, care) { members in
+            try pages(of: members, showsOthers: showsOthers).flatMap { $0.shown }
+        }
+        let rows = try await tables(of: recall, showsOthers: showsOthers)
+        let findsNobody = recall.answer.findsNobody
         let test = code.flatMap(node.terms.testName) ?? texts[1]
         let wanted = words ?? texts[0]
         return await page(title: list.json["name"]?.string ?? localized("Recall lists")) { html in
@@ -111,29 +122,34 @@ struct RecallPage: CareHandler {
         }
     }
 
-    /// The requested page of each table.
-    private func pages(of recall: Recall, showsOthers: Bool) async throws -> Rows {
-        var rows = Rows()
-        for (match, causes) in Dictionary(grouping: recall.causes, by: { $0.value.match }) {
+    private func pages(of members: [KeptRecalls.Member], showsOthers: Bool) throws -> [Part] {
+        var parts = [Part]()
+        for (match, all) in Dictionary(grouping: members, by: \.match) {
             let name =
                 match == .coded ? "page" : match == .possible ? "page-possible" : "page-others"
-            let (places, page) = try listPage(of: Array(causes.indices), name, size: Self.rowsMax)
+            let (rows, page) = try listPage(of: all, name, size: Self.rowsMax)
+            let isShown = match != .other || showsOthers
+            parts.append(Part(match: match, shown: isShown ? rows : [], page: page))
+        }
+        return parts
+    }
+
+    private func tables(of recall: RecallMembers, showsOthers: Bool) async throws -> Rows {
+        var rows = Rows()
+        for part in try pages(of: recall.answer.members, showsOthers: showsOthers) {
             var table = [[Cell]]()
-            if let first = places.first, match != .other || showsOthers {
-                let patients = try recall.first(
-                    first + places.count, of: Set(causes.map { $0.key }))
-                for patient in patients.dropFirst(first) {
-                    guard let cause = recall.causes[patient.record] else { continue }
-                    table.append(try await cells(of: patient, because: cause.found))
-                }
+            for member in part.shown {
+                guard let cause = recall.causes[member.patient] else { continue }
+                table.append(try await cells(of: member.patient, because: cause.found))
             }
-            rows[match] = (table, page)
+            rows[part.match] = (table, part.page)
         }
         return rows
     }
 
-    private func cells(of row: VersionRow, because found: FoundRecord) async throws -> [Cell] {
-        guard let patient = try await care.resolve(row.reference),
+    private func cells(of record: Identifier, because found: FoundRecord) async throws -> [Cell] {
+        guard let row = try records.index.current(record: record),
+            let patient = try await care.resolve(row.reference),
             let cause = try await reader.opened(all: [found]).first
         else {
             let gap = localized("Some records cannot be read at the moment.")
