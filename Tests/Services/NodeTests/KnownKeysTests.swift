@@ -253,8 +253,9 @@ struct KnownKeysTests {
         #expect(newer.node.identity.keys.stampKeyId == before)
         _ = try await write(newer.node, newer.request())
         try await newer.stop()
-        // Told by hand, it is signed with a key that the older ones do not know.
-        try Data(certificate).write(to: URL(filePath: copy + "/erased/by-hand"))
+        // Without its certificate, the receipt has a key that the older ones do not know.
+        let receipt = try #require(try CertificateFile.read(certificate).receipts.first)
+        try Data(Wire.encode(receipt)).write(to: URL(filePath: copy + "/erased/by-hand"))
         let error = await #expect(throws: NodeError.self) { try await restore("again", keys) }
         #expect(error?.code == .conflict)
     }

@@ -49,6 +49,10 @@ extension ErasureFeature: BackupParticipant {
     /// Registers the backup, so that later erasures are recorded in it too.
     package static func willBackUp(_ source: DataDirectory, to target: String) throws {
         try BackupPlaces(source).note(target)
+        // Up to 0.8.0, receipts came without their signer's key.
+        if FileSystem.exists(ErasedSince(target).folder) {
+            try ReceiptSigners(target, NodeIdentity.open(source)).add()
+        }
     }
 
     package static func didRestore(_ draft: DataDirectory, from backup: String?, of node: Data)

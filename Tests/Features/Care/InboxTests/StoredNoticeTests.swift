@@ -121,7 +121,7 @@ extension SubscriptionTests {
         #expect(!left.contains("\(id)") && left.allSatisfy { Identifier(hex: $0) != nil })
     }
 
-    /// A backup that is away during the erasure gets no receipt; the new keys alone tell of it.
+    /// A copy that the node does not know of gets no receipt; the new keys alone tell of it.
     @Test(arguments: [false, true])
     func anErasedPatientsSubscriptionsDoNotComeBackWithABackup(isAway: Bool) async throws {
         let folder = try TestFolder()
@@ -148,7 +148,7 @@ extension SubscriptionTests {
         }
         try await backUp(to: "/old")
         let old = folder.path + (isAway ? "/away" : "/old")
-        if isAway { try FileManager.default.moveItem(atPath: folder.path + "/old", toPath: old) }
+        if isAway { try FileManager.default.copyItem(atPath: folder.path + "/old", toPath: old) }
         try await hospital.erase(patient)
         try await backUp(to: "/new")
         try await test.stop()

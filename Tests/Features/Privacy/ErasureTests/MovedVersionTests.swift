@@ -52,7 +52,6 @@ import Testing
             try await expectListIsVerified(in: certificates[0], hospital.node.identity.genesis)
             try await expectAdaStaysErased(in: restore(folder))
             try await expectAdaStaysErased(in: restore(folder, toldOnly: [certificates[0]]))
-            try await expectAdaStaysErased(in: restore(folder, signedElsewhere: certificates[0]))
             withExtendedLifetime(folder) {}
         }
     }
@@ -72,16 +71,14 @@ import Testing
     ///
     /// - Parameter files: replace the receipts that the node has written to the backup.
     private func restore(
-        _ folder: TestFolder, toldOnly files: [[UInt8]]? = nil, warns: Bool = false
+        _ folder: TestFolder, toldOnly files: [[UInt8]]? = nil
     ) async throws -> DataDirectory {
         let backup = folder.path + "/backup"
         if let files { try tell(ErasedSince(backup), only: files) }
         let directory = DataDirectory("\(folder.path)/restored-\(Identifier.random())")
-        let summary = try await Restore(
+        _ = try await Restore(
             from: backup, keys: folder.path + "/keys", to: directory, features: Installation.current
         ).run(passphrase: "long")
-        let hasWarned = summary.receiptWarning != nil
-        #expect(hasWarned == warns)
         return directory
     }
 
@@ -90,20 +87,6 @@ import Testing
         for (number, bytes) in files.enumerated() {
             try FileSystem.writePrivate(bytes, to: "\(erased.folder)/\(number)")
         }
-    }
-
-    /// Another node's receipts count, and the operator is told that they were not checked.
-    private func restore(_ folder: TestFolder, signedElsewhere certificate: [UInt8]) async throws
-        -> DataDirectory
-    {
-        let key = SigningKey.ed25519(try NodeKeys.generate().firstStamp)
-        var files: [[UInt8]] = []
-        for signed in try CertificateFile.read(certificate).receipts {
-            var receipt = try #require(signed.unchecked)
-            receipt.node = Identifier.random().bytes.field
-            files.append(Wire.encode(try WireSignedReceipt(receipt, signingWith: key)))
-        }
-        return try await restore(folder, toldOnly: files, warns: true)
     }
 
     private func expectAdaStaysErased(in directory: DataDirectory) async throws {

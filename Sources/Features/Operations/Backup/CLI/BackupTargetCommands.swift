@@ -1,12 +1,14 @@
 import CairnKit
+import Erasure
 
 struct BackupForgetCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        "backup forget", "Let a node forget a continuous backup whose content is lost.",
+        "backup forget", "Let a node forget a backup whose content is lost.",
         discussion: """
             A node refuses a target that it has used and finds empty, since a share may be \
             unmounted. After this command it begins a new backup there, without a restart. It also \
-            stops reporting a former target. Nothing is deleted.
+            stops reporting a former target, and erasures stop waiting for a periodic backup. \
+            Nothing is deleted.
             """, examples: "--from ../backup --data ./data")
 
     @Option(help: "The backup's folder or s3:// URL.") var from: String
@@ -19,16 +21,23 @@ struct BackupForgetCommand: AsyncParsableCommand {
         let listing = try? await withTimeout(BackupPlan.checkTime) { try await location.listing() }
         try CommandFailure.telling {
             try directory.requireGenesis()
-            guard listing?.all(.snapshotEnd).isEmpty ?? true else {
+            let places = BackupPlaces(directory)
+            let periodic = BackupTarget(path: DataDirectory(from).path)
+            let isPeriodic = try places.paths.contains(periodic.path)
+            let isContinuous = try FormerBackups.has(location, in: directory)
+            guard listing?.all(.snapshotEnd).isEmpty ?? true, isContinuous || !periodic.isUsed
+            else {
                 throw NodeError(
                     .conflict, "\(location.name) still holds a backup",
                     hint: "delete it first, or erasures would not reach it")
             }
-            guard try FormerBackups.has(location, in: directory) else {
+            guard isPeriodic || isContinuous else {
                 throw NodeError(
                     .notFound, "this node has not used \(location.name)",
-                    hint: "\(directory.backupTargets) lists its targets")
+                    hint: "\(directory.backupTargets) and \(directory.backups) list its targets")
             }
+            if isPeriodic, !periodic.isUsed { try places.forget(periodic.path) }
+            guard isContinuous else { return }
             try TargetClaim.forget(location, in: directory)
             try FormerBackups.forget(location, in: directory)
         }

@@ -101,9 +101,6 @@ struct RestoreCommand: AsyncParsableCommand {
             )
         }
         for damage in summary.damage.prefix(Self.linesMax) { Output.error("warning: \(damage)\n") }
-        if let warning = summary.receiptWarning {
-            Output.error(TerminalText.escaped(warning) + "\n")
-        }
         report(summary)
         if summary.hasLoss { throw loss("damaged", "the backup is damaged") }
         if summary.isAbandoned {

@@ -23,16 +23,6 @@ package struct Restore: Sendable {
         var hasLoss = false
         /// Whether the node acknowledged nothing that the backup lacks.
         var hasAllAcknowledged = false
-        /// The paths of the erasure receipts that were applied without proof of their signer.
-        var uncheckedReceipts: [String] = []
-
-        /// What the operator must know about those receipts; `nil` if there are none.
-        package var receiptWarning: String? {
-            guard let first = uncheckedReceipts.first else { return nil }
-            let count = Counted.text(uncheckedReceipts.count, "erasure receipt")
-            return "warning: applied \(count) of another node without checking the signature, such "
-                + "as \(first); if one is not genuine, move it away and restore again"
-        }
 
         /// What the operator must know unless the backup is known to have every write.
         package var caveat: String? {
@@ -81,14 +71,14 @@ package struct Restore: Sendable {
                 ).run(manifest, mode)
             }
         } catch let damage as BackupDamage { throw source.damaged(damage.description) }
-        let unchecked = try await ErasedSince(source.path).replay(in: draft.directory)
+        try await ErasedSince(source.path).replay(in: draft.directory)
         try draft.finish(
             RestorePoint(timeMs: manifest.createdMs), from: source.path,
             features.all((any BackupParticipant.Type).self), mode)
         return Summary(
             network: Digest(manifest.network) ?? .zero, createdMs: manifest.createdMs,
             files: manifest.files.count, bytes: manifest.files.reduce(0) { $0 + $1.bytes },
-            damage: lostPacks, hasLoss: !lostPacks.isEmpty, uncheckedReceipts: unchecked)
+            damage: lostPacks, hasLoss: !lostPacks.isEmpty)
     }
 
     /// - Returns: the damaged packs, which it leaves out.

@@ -70,9 +70,6 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
             "\(data): \(Counted.text(summary.files, "file")), \(summary.bytes) bytes, and the keys "
                 + "of member \(recovery.owner); start it with cairn serve --data \(data)",
             [("member", "\(recovery.owner)"), ("network", "\(summary.network)")])
-        if let warning = summary.receiptWarning {
-            Output.error(TerminalText.escaped(warning) + "\n")
-        }
         if let caveat = summary.caveat { Output.error(caveat + "\n") }
         guard let damage = summary.damage.first else { return }
         throw CommandFailure(

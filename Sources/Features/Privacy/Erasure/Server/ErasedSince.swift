@@ -7,46 +7,52 @@ package struct ErasedSince {
     /// Where the receipts are.
     package let folder: String
 
-    package init(_ target: String) { folder = target + "/erased" }
+    private let target: String
+
+    package init(_ target: String) {
+        self.target = target
+        folder = target + "/erased"
+    }
 
     /// Destroys the keys of erased records in a data directory that is being restored, and records
     /// for its node that those versions are gone.
     ///
-    /// - Returns: the paths of the receipts that count although nothing proves their signer: those
-    ///   of the member's other nodes, whose keys are on the ledger. A removal has no certificate
-    ///   that could replace one.
-    package func replay(in draft: DataDirectory) async throws -> [String] {
-        if FileSystem.isAbsent(folder) { return [] }
+    /// - Parameter wereSealed: whether the receipts come out of a continuous backup, whose objects
+    ///   only the member's nodes can write. That proves those of its other nodes.
+    /// - Throws: `NodeError.conflict` for a receipt of the member that cannot be verified.
+    package func replay(in draft: DataDirectory, wereSealed: Bool = false) async throws {
+        if FileSystem.isAbsent(folder) { return }
         let identity = try NodeIdentity.open(draft)
         let keys = try NodeKeys.read(draft.nodeKeys)
         let receipts = ReceiptFolder(path: draft.erasures)
         var versions = [WireErasedVersion]()
-        var unchecked = Set<String>()
         for name in try FileSystem.names(in: folder) {
             let path = "\(folder)/\(name)"
             let bytes = try FileSystem.read(path, limitBytes: CertificateFile.bytesMax)
             for receipt in try self.receipts(in: bytes, path) {
-                guard let read = receipt.unchecked else { continue }
-                if Identifier(read.node) == identity.node {
-                    try requireOwn(receipt, path, keys)
-                } else if Identifier(read.member) != identity.member {
-                    // Another member's receipt lists none of this node's versions.
+                guard let read = receipt.unchecked, let node = Identifier(read.node) else {
                     continue
-                } else if await !isCertificate(bytes, identity.genesis) {
-                    unchecked.insert(path)
                 }
+                let isOwn = node == identity.node
+                // Another member's receipt lists none of this node's versions.
+                guard isOwn || Identifier(read.member) == identity.member else { continue }
+                let isCertified = await certifies(bytes, node, identity)
+                let isAuthentic =
+                    try isCertified || (wereSealed && !isOwn)
+                    || isSigned(receipt, by: node, identity)
+                guard isAuthentic else { throw Self.unverified(path, node) }
                 guard let id = Digest(read.erasure) else {
                     try ReceiptFolder(movedIn: draft).keep(receipt, receipt.digest)
                     continue
                 }
                 // The ledger may already reference this receipt, in blocks that the backup lacks.
-                if try !unchecked.contains(path) || receipts.read(id) == nil {
+                if try isOwn || isCertified || receipts.read(id) == nil {
                     try receipts.keep(receipt, id)
                 }
                 versions += read.versions
             }
         }
-        guard !versions.isEmpty else { return unchecked.sorted() }
+        guard !versions.isEmpty else { return }
         let keystore = try Keystore(
             path: draft.keyrings,
             keys: StorageKeys(root: keys.storageRoot, earlier: keys.earlierStorageRoots))
@@ -57,7 +63,6 @@ package struct ErasedSince {
         try keystore.compactAndPurge()
         try receipts.keepRestored(
             locators: locators, records: Set(versions.compactMap { Identifier($0.record) }))
-        return unchecked.sorted()
     }
 
     /// Notes the erased Patients in a keystore from before their erasure, and destroys their names,
@@ -96,23 +101,38 @@ package struct ErasedSince {
         for name in names { try keystore.erasePatient(named: name) }
     }
 
-    private func requireOwn(_ receipt: WireSignedReceipt, _ path: String, _ keys: NodeKeys) throws {
-        let own = try keys.signingKeys(.stamp).map { try ParsedKey($0.publicKey()) }
-        guard own.contains(where: { (try? receipt.read(key: $0)) != nil }) else {
-            throw NodeError(
-                .conflict,
-                "the erasure receipt \(path) is signed with a newer node key than this key backup "
-                    + "contains",
-                hint: "use a newer key backup; otherwise erased records would be restored")
+    private func isSigned(
+        _ receipt: WireSignedReceipt, by node: Identifier, _ identity: NodeIdentity
+    ) throws -> Bool {
+        var keys = [ParsedKey]()
+        if node == identity.node {
+            keys = try identity.keys.signingKeys(.stamp).map { try ParsedKey($0.publicKey()) }
+        } else if let key = try ReceiptSigners(target, identity).key(of: node) {
+            keys = [key]
         }
+        return try keys.contains { try receipt.read(key: $0) != nil }
     }
 
-    /// A certificate proves the keys of the nodes that signed its receipts.
-    private func isCertificate(_ bytes: [UInt8], _ genesis: Genesis) async -> Bool {
+    /// Whether a file is a valid certificate, which proves the signers of all its receipts, and
+    /// shows a node to be this member's. A receipt's own word on its member proves nothing.
+    private func certifies(
+        _ bytes: [UInt8], _ node: Identifier, _ identity: NodeIdentity
+    ) async -> Bool {
         let verifier = ErasureVerifier(
-            trust: .genesis(genesis.bytes), contracts: Installation.contracts)
-        do { _ = try await verifier.verify(bytes) } catch { return false }
-        return true
+            trust: .genesis(identity.genesis.bytes), contracts: Installation.contracts)
+        do {
+            return try await verifier.verify(bytes).proof.nodeMembers[node]?.id == identity.member
+        } catch { return false }
+    }
+
+    private static func unverified(_ path: String, _ node: Identifier) -> NodeError {
+        NodeError(
+            .conflict,
+            "cannot verify the erasure receipt \(path): it was altered, or this key backup does "
+                + "not know the key of node \(node); nothing was restored",
+            hint: "use that node's newest key backup or another copy of the backup, or replace the "
+                + "file with the erasure's certificate; move it away only if your privacy officer "
+                + "knows of no such erasure, since the records that it names are then restored")
     }
 
     private func receipts(in bytes: [UInt8], _ path: String) throws -> [WireSignedReceipt] {

@@ -10,8 +10,22 @@ extension Eraser {
         let places = BackupPlaces(directory)
         guard try receipts.read(id) != nil || places.removals.read(id) != nil else { return }
         let told = lastTold.withLock { $0.take() }
-        guard try places.tell(identity, told.map { (id, $0) }) else { return }
+        guard try places.tell(identity, told.map { (id, $0) }).failed.isEmpty else { return }
         lastTold.withLock { $0 = id }
+    }
+
+    /// Tells the backups of an erasure that is signed, and waits until all have its receipt. A
+    /// restore of one without it may have nothing else to learn of the erasure from.
+    ///
+    /// It leaves `lastTold` alone, since a backup may have missed newer receipts between attempts.
+    func confirmBackupsTold(of id: Digest) throws {
+        let told = lastTold.withLock { $0 }
+        let untold = try BackupPlaces(directory).tell(identity, told.map { (id, $0) })
+        guard let path = (untold.away + untold.failed).first, try !reader.state.isRemoval(id)
+        else { return }
+        throw ErasurePending(
+            "the backup in \(path) lacks the receipt; attach it so that the node can write there, "
+                + "or if it no longer exists, run `cairn backup forget --from \(path)`")
     }
 
     /// At a replica, which gets no receipt of a removal from its primary.

@@ -33,7 +33,8 @@ extension Eraser {
         try await report(sign(plan, work, id), id)
     }
 
-    private func report(_ receipt: Digest, _ id: Digest) async throws {
+    /// Puts the digest of a signed receipt on the ledger.
+    func report(_ receipt: Digest, _ id: Digest) async throws {
         var command = WireErasureCommand()
         command.report.erasure = id.bytes.field
         command.report.receipt = receipt.bytes.field

@@ -264,14 +264,14 @@ package final class Eraser: Sendable {
             {
                 throw ErasurePending("offline writes about its records await a decision at /outbox")
             }
+            // The waits can be long, and a restore meanwhile must not bring the records back.
+            let receipt = try sign(plan, work, id)
+            try confirmBackupsTold(of: id)
             let foreign = services.all((any ForeignCopySource).self)
             if try foreign.contains(where: { try $0.awaitsReceipt(for: Set(records)) }) {
-                // The wait can be long, and a restore meanwhile must not bring the records back.
-                _ = try sign(plan, work, id)
-                try tellBackups(of: id)
                 throw ErasurePending("a copy in another network has no receipt yet")
             }
-            try await report(plan, work, id)
+            try await report(receipt, id)
         }
         CrashPoint.afterReporting.pass()
         try tellBackups(of: id)

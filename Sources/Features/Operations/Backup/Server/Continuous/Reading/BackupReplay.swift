@@ -191,8 +191,7 @@ struct BackupReplay {
             try FileSystem.remove(laterReceiptPath(id))
             damaged.append("the erasure receipt \(id) was altered")
         }
-        // Only the member's nodes can write objects that decrypt, so every receipt is genuine.
-        _ = try await laterErasures.replay(in: directory)
+        try await laterErasures.replay(in: directory, wereSealed: true)
         FileSystem.removeTree(laterErasures.folder)
         return damaged
     }
