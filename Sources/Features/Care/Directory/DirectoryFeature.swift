@@ -11,7 +11,8 @@ package enum DirectoryFeature: NodeFeature {
         let identity = context.identity
         let times = EntryTimes(
             context.configuration.directory.entryTimes, AccessSeal(identity), clock: context.clock)
-        context.services.add(try Listings(context.records, identity, times))
+        context.services.add(
+            try Listings(context.records, identity, times), as: (any HealthSource).self)
     }
 }
 

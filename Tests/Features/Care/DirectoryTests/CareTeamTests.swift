@@ -148,8 +148,10 @@ struct CareTeamTests {
         let hospital = try SharingParty(test.node, test.caller)
         let team = try await hospital.put("CareTeam", "t", #","name":"Stroke""#)
         let long = String(repeating: "a", count: 100_000)
-        try await hospital.put("CareTeam", "l", #","note":[{"text":"\#(long)"}]"#)
-        #expect(try await Self.found("CareTeam", "", at: hospital) == ["\(team)"])
+        let large = try await hospital.put("CareTeam", "l", #","name":"\#(long)""#)
+        let teams = try await Self.page("CareTeam", "", at: hospital).entries
+        #expect(Set(teams.map(\.id)) == ["\(team)", "\(large)"])
+        #expect(teams.allSatisfy { $0.json.count < 4_096 })
         let nurse = try await Speaking(.nurse, at: hospital)
         try await hospital.put(
             "Practitioner", "n", nurse.identifier + #","name":[{"family":"\#(long)"}]"#)

@@ -43,13 +43,11 @@ extension CareDirectory {
         package let place: String?
     }
 
-    /// The limit on this member's Practitioners, and on its CareTeams, that are read.
-    private static let recordsMax = 10_000
     /// The limit on one person's given names.
     private static let namesMax = 8
-    /// The size limit of a CareTeam record, enough for a few hundred people. All teams are in
-    /// memory together, so without a limit anyone who writes records could exhaust memory.
-    private static let teamBytesMax = 64 << 10
+    /// A team's category or period that is larger stays in its record. All teams are in memory
+    /// together, so without a limit anyone who writes records could exhaust memory.
+    private static let elementBytesMax = 64 << 10
 
     /// Everyone who holds a role other than patient or guardian at a member.
     ///
@@ -91,8 +89,7 @@ extension CareDirectory {
         let named = IndexClause.token(
             parameter: "identifier", anyOf: [.system(Records.personSystem)])
         let query = IndexQuery(
-            type: "Practitioner", clauses: [named, CopyMark.absent],
-            limit: CareDirectory.recordsMax)
+            type: "Practitioner", clauses: [named, CopyMark.absent], limit: .max)
         var names: [Identifier: Name] = [:]
         for found in try records.index.rows(query, in: .whole) {
             let entries = try records.index.ask { try $0.entries(found.row.record) }
@@ -185,41 +182,43 @@ extension CareDirectory {
     /// treats one patient is part of that patient's records.
     func ownTeams() async throws -> [Team] {
         // A search would scan all patients' care teams, of which there can be millions.
-        let found = try records.index.ask {
-            try $0.records(aboutNobody: "CareTeam", limit: CareDirectory.recordsMax)
-        }
+        let found = try records.index.ask { try $0.records(aboutNobody: "CareTeam", limit: .max) }
         let rows = try found.map { try records.index.found($0) }.filter { $0.data.share == nil }
-            .map(\.row).filter { row in
-                do {
-                    return try records.vault.contentSize(row.locator) <= CareDirectory.teamBytesMax
-                } catch is VaultError {
-                    // Opening it below tells an erased team from a damaged one.
-                    return true
-                }
-            }
-        let some = Array(rows.prefix(try await records.fitting(rows, nil)))
-        let now = Int64(clamping: records.clock())
-        return try await records.open(some, for: .bookkeeping, isDecided: true).compactMap {
-            stored in
-            let team = try stored.parsed()
-            // A team that names an encounter belongs to a patient, too.
-            guard team["subject"] == nil, team["encounter"] == nil else { return nil }
-            // People who have left stay in `participant`, so skip those whose period has ended.
-            let references = team.items("participant").compactMap { one in
-                one.period("period")?.endMs ?? .max < now ? nil : one.reference("member")?.literal
-            }
-            return Team(
-                record: stored.row.record, member: records.committer.member,
-                name: team["name"]?.string,
-                // A team without a status counts as active.
-                status: team["status"]?.string ?? "active",
-                people: try references.flatMap {
-                    try records.index.people(behind: $0, atMs: now)
-                },
-                more: ["category", "period"].compactMap { name in
-                    team[name].map { (name, $0.rawBytes) }
-                })
+            .map(\.row)
+        var teams = [Team]()
+        // One at a time, because a record can be much larger than what is kept of it.
+        for row in rows {
+            let opened = try await records.open([row], for: .bookkeeping, isDecided: true)
+            teams += try opened.compactMap { try ownTeam($0) }
         }
+        return teams
+    }
+
+    /// `nil` for a patient's team.
+    private func ownTeam(_ stored: StoredVersion) throws -> Team? {
+        let team = try stored.parsed()
+        // A team that names an encounter belongs to a patient, too.
+        guard team["subject"] == nil, team["encounter"] == nil else { return nil }
+        let now = Int64(clamping: records.clock())
+        // People who have left stay in `participant`, so skip those whose period has ended.
+        let references = team.items("participant").compactMap { one in
+            one.period("period")?.endMs ?? .max < now ? nil : one.reference("member")?.literal
+        }
+        var more: [(name: String, json: ArraySlice<UInt8>)] = []
+        for name in ["category", "period"] {
+            guard let json = team[name]?.rawBytes, json.count <= CareDirectory.elementBytesMax
+            else { continue }
+            // A slice would keep the whole record in memory.
+            more.append((name, Array(json)[...]))
+        }
+        let name = team["name"]?.string
+        return Team(
+            record: stored.row.record, member: records.committer.member,
+            name: name.map(Listings.clipped),
+            // A team without a status counts as active.
+            status: team["status"]?.string ?? "active",
+            people: try references.flatMap { try records.index.people(behind: $0, atMs: now) },
+            more: more)
     }
 
     /// All care teams, including former ones as inactive. A member's former teams are unknown while

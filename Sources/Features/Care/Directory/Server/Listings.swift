@@ -8,7 +8,7 @@ package import CairnKit
 ///   ledger has no names, and a name that a member withdraws disappears from every node that
 ///   receives the new listing.
 /// - A listing grants no rights, and a member lists only its own people.
-package final class Listings: Sendable {
+package final class Listings: HealthSource {
     /// The directory data that one member publishes.
     struct Listing: Sendable {
         let signed: WireSignedListing
@@ -31,6 +31,8 @@ package final class Listings: Sendable {
         var height: UInt64?
         /// The earliest time of the next check.
         var next = ContinuousClock.now
+        /// Whether the last attempt made a listing that no peer would accept.
+        var isTooLarge = false
     }
 
     private let records: Records
@@ -50,9 +52,6 @@ package final class Listings: Sendable {
     package static let messageBytesMax = 16 << 20
     /// The size limit of one listing. It must fit into a gossip message beside the list of members.
     private static let listingBytesMax = 12 << 20
-    /// The limits on people and on care teams in one listing.
-    private static let peopleMax = 10_000
-    private static let teamsMax = 2_000
     /// Longer names are truncated to this size.
     private static let nameBytesMax = 128
     /// A host's name has 253 bytes at most.
@@ -67,6 +66,12 @@ package final class Listings: Sendable {
         self.times = times
         startHeight = try records.index.appliedHeight ?? 0
     }
+
+    package var healthWarnings: [String] { own.withLock { $0.isTooLarge } ? [Self.tooLarge] : [] }
+
+    private static let tooLarge =
+        "the list of staff and care teams exceeds \(listingBytesMax >> 20) MiB, so other members "
+        + "do not get its changes; delete unused care teams"
 
     /// Sets the address of this node's FHIR service, which later listings publish.
     package func say(address: String) { own.withLock { $0.address = address } }
@@ -185,9 +190,9 @@ package final class Listings: Sendable {
         var wire = try Wire.decode(
             WireMemberListing.self, from: [UInt8](signed.listing), what: "listing",
             limitBytes: Listings.listingBytesMax)
-        guard Digest(wire.network) == identity.genesis.digest,
-            wire.people.count <= Listings.peopleMax, wire.teams.count <= Listings.teamsMax
-        else { throw MalformedBytes("listing", .badField) }
+        guard Digest(wire.network) == identity.genesis.digest else {
+            throw MalformedBytes("listing", .badField)
+        }
         wire.teams = try wire.teams.filter { team in
             let record = try Identifier(team.team).flatMap { try records.state.record($0) }
             return record?.custodian == member.bytes.field
@@ -243,10 +248,15 @@ package final class Listings: Sendable {
         let readers = try records.state.accessPolicy(of: identity.member).readers
         if ["", "name"].contains(readers) {
             wire.people = try directory.colleagues().filter { $0.person.member == identity.member }
-                .prefix(Listings.peopleMax).compactMap(Listings.wire)
+                .compactMap(Listings.wire)
         }
-        wire.teams = try await directory.ownTeams().prefix(Listings.teamsMax).map(Listings.wire)
+        wire.teams = try await directory.ownTeams().map(Listings.wire)
         wire.address = own.withLock { $0.address }
+        wire.height = height
+        let bytes = Wire.encode(wire)
+        let isTooLarge = bytes.count > Listings.listingBytesMax
+        own.withLock { $0.isTooLarge = isTooLarge }
+        guard !isTooLarge else { throw NodeError(.tooLarge, Listings.tooLarge) }
         // An unchanged listing is signed again after a key change, because peers reject the old
         // key. So is the first listing after a start: it may have a new address but the same height
         // as the listing that peers have.
@@ -255,8 +265,6 @@ package final class Listings: Sendable {
         {
             return last
         }
-        wire.height = height
-        let bytes = Wire.encode(wire)
         var signed = WireSignedListing()
         signed.listing = bytes.field
         signed.node = identity.node.bytes.field
