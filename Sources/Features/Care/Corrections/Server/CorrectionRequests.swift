@@ -24,11 +24,14 @@ final class CorrectionRequests: Sendable {
     let jobs: RetryQueue<Job>
     /// A lock per person, held while that person's open requests are counted.
     private let turns = KeyedMutex()
+    /// Held while access is updated, so that an older list cannot replace a newer one.
+    private let accessLock = KeyedMutex()
 
     init(_ context: NodeContext) {
         access = context.access
         store = PatientRecordStore(context)
         jobs = RetryQueue("correction-requests", context.services)
+        store.afterChanges(context) { [weak self] in _ = try await self?.updateAccess() }
     }
 
     var index: RecordIndex { access.records.index }
@@ -51,10 +54,11 @@ final class CorrectionRequests: Sendable {
         try await unanswered { $0.isLocal && records.contains($0.record) }
     }
 
-    /// The unanswered requests that the caller may answer.
-    func waiting(
-        for reader: RecordReader, where isMeant: (CorrectionRequest) -> Bool = { _ in true }
-    ) async throws -> [(request: CorrectionRequest, row: VersionRow)] {
+    /// Puts the clinicians on the treating teams of the patients whose requests this member has to
+    /// answer, and returns those requests.
+    private func updateAccess() async throws -> [CorrectionRequest] {
+        let turn = await accessLock.take(["access"])
+        defer { turn.end() }
         let all = try await unanswered(where: \.isLocal)
         let items = try all.compactMap { try index.found(record: $0.record) }.map {
             let roles: Set<Role> =
@@ -62,6 +66,24 @@ final class CorrectionRequests: Sendable {
             return WaitingWork.Item([$0], for: .holders(roles))
         }
         access.waitingWork.set("corrections", to: items)
+        return all
+    }
+
+    /// Ends the access that a request gave until it was answered, and tells whether a person can
+    /// still read its record.
+    func staysReadable(_ record: Identifier, by person: Identifier) async throws -> Bool {
+        _ = try await updateAccess()
+        guard let found = try index.found(record: record),
+            let fresh = try access.listener(person, .treat)
+        else { return false }
+        return try fresh.mayRead(found)
+    }
+
+    /// The unanswered requests that the caller may answer.
+    func waiting(
+        for reader: RecordReader, where isMeant: (CorrectionRequest) -> Bool = { _ in true }
+    ) async throws -> [(request: CorrectionRequest, row: VersionRow)] {
+        let all = try await updateAccess()
         return try all.filter(isMeant).compactMap { request in
             guard let row = try index.current(record: request.record),
                 try reader.corrections.mayCorrect(row),

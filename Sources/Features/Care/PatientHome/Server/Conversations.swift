@@ -19,10 +19,13 @@ final class Conversations: Sendable {
     private let access: AccessControl
     /// A lock per author, held while that author's conversations are counted.
     private let authorLocks = KeyedMutex()
+    /// Held while access is updated, so that an older list cannot replace a newer one.
+    private let accessLock = KeyedMutex()
 
     init(_ context: NodeContext) {
         store = PatientRecordStore(context)
         access = context.access
+        store.afterChanges(context) { [weak self] in try await self?.updateAccess() }
     }
 
     /// What lets the caller read a conversation; `nil` if nothing does.
@@ -108,8 +111,20 @@ final class Conversations: Sendable {
         return entry
     }
 
+    /// Ends the access that a conversation gave until it was answered, and tells whether a
+    /// clinician can still read it.
+    func staysReadable(_ id: String, by clinician: Identifier) async throws -> Bool {
+        try await updateAccess()
+        guard let entry = try await store.get(id),
+            let fresh = try access.listener(clinician, .treat)
+        else { return false }
+        return try permit(entry.value, fresh) != nil
+    }
+
     /// Puts the clinicians on the treating teams of the patients whose conversations wait.
     private func updateAccess() async throws {
+        let turn = await accessLock.take(["access"])
+        defer { turn.end() }
         let waiting = try await store.all(withKey: Conversation.waitingKey).map { entry in
             let refilled = try entry.value.prescription.flatMap(access.records.index.found(record:))
             let records = [entry.found, refilled].compactMap(\.self)

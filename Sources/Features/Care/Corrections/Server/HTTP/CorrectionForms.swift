@@ -70,8 +70,19 @@ extension CorrectionHandler {
                 change, reason: values["reason"] ?? "",
                 author: try await author(),
                 answersRequests: correction != .amend || values["answers"] != nil)
-            return .saved(next: next)
+            return try await saved(next, answering: correction == .move ? nil : requests.first)
         }
+    }
+
+    /// Leads to the list of requests if only the request let the caller read the record.
+    private func saved(_ next: String, answering request: CorrectionRequest?) async throws
+        -> Response
+    {
+        guard let request else { return .saved(next: next) }
+        let person = try reader.request.caller.person
+        let requests = node.access.correctionRequests
+        let isReadable = try await requests.staysReadable(request.record, by: person)
+        return .saved(next: isReadable ? next : "/corrections")
     }
 
     private func otherPatients(

@@ -49,7 +49,9 @@ extension HomeHandler {
         try await conversations.add(message, to: conversation, seen: seen)
         try await node.access.note(
             .message, by: person, for: records.index.subject(of: conversation.patient))
-        return .saved(next: conversation.path)
+        guard person != conversation.author else { return .saved(next: conversation.path) }
+        let isReadable = try await conversations.staysReadable(conversation.id, by: person)
+        return .saved(next: isReadable ? conversation.path : "/patient-messages")
     }
 
     /// GET and POST /patients/{id}/messages
