@@ -34,25 +34,35 @@ package enum OrdersFeature: NodeFeature, SiteFileOwner {
         context.services.add(critical, as: (any RecordNoticeSource).self, (any ResultSource).self)
         context.services.add(notices, as: (any RecordNoticeSource).self)
         context.services.add(WithheldResults(alarms, notices), as: (any RecordNoticeSource).self)
+        context.services.add(
+            OldResults(critical, notices.tracker, context), as: (any RecordNoticeSource).self)
     }
 }
 
 extension OrdersFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
         .resultAwaits, .criticalResult, .resultEscalated, .unrequestedResult, .criticalVitals,
-        .withheldResult,
+        .withheldResult, .oldResults(0),
     ]
 }
 
 extension OrdersFeature: IndexContributor {
     /// When an Observation was issued, if that was days after it was taken. R4 cannot search it.
     static let issuedParameter = "cairn-issued"
+    /// Present if a result's sender flagged it as critical. R4 cannot search that either.
+    static let flaggedParameter = "cairn-flagged"
 
     package static func indexEntries(of resource: JSONView?, _ row: VersionRow, isCopy: Bool)
         -> [SearchEntry]
     {
-        guard row.type == "Observation", let resource,
-            let issuedMs = resource["issued"]?.string.flatMap(FHIRTime.range)?.lowMs,
+        guard ResultPart.types.contains(row.type), let resource else { return [] }
+        let flagged = SearchEntry(flaggedParameter, .token(system: nil, code: "critical"))
+        return (Flag(sentWith: resource)?.isCritical == true ? [flagged] : [])
+            + (row.type == "Observation" ? issuedEntries(of: resource) : [])
+    }
+
+    private static func issuedEntries(of resource: JSONView) -> [SearchEntry] {
+        guard let issuedMs = resource["issued"]?.string.flatMap(FHIRTime.range)?.lowMs,
             let takenMs = resource.clinicalDate?.timeMs,
             takenMs < issuedMs - Duration.days(1).signedMs
         else { return [] }
@@ -63,6 +73,7 @@ extension OrdersFeature: IndexContributor {
 extension CairnNode {
     var alarms: Alarms { services[Alarms.self] }
     var criticalResults: CriticalResults { services[CriticalResults.self] }
+    var oldResults: OldResults { services[OldResults.self] }
     var resultNotices: ResultNotices { services[ResultNotices.self] }
     var withheldResults: WithheldResults { services[WithheldResults.self] }
 }

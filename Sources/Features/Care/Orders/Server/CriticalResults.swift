@@ -21,7 +21,13 @@ extension PatientRecordStore<ResultAcknowledgement> {
     /// Whether a version was acknowledged without an order.
     func has(_ row: VersionRow) throws -> Bool { try !rows(withKey: ResultPart.key(row)).isEmpty }
 
-    /// The same for any version of its record.
+    /// A report is also acknowledged with the value that makes it critical.
+    func has(_ row: VersionRow, orValues ids: [String], _ index: RecordIndex) throws -> Bool {
+        let values = try ids.compactMap { try index.current(type: "Observation", fhirID: $0) }
+        return try ([row] + values).contains { try has($0) }
+    }
+
+    /// Whether any version of its record was.
     func hasAnyVersion(of row: VersionRow) throws -> Bool {
         try !rows(withKey: "\(row.record)").isEmpty
     }

@@ -47,9 +47,23 @@ extension RecordIndex {
         try part.row.version > 1 && holds([.status(ResultPart.revisedStatuses)], part)
     }
 
-    /// Whether an order is open, or may have been closed by its result.
+    /// Whether an order is open, and was not imported when even the slowest test would have been
+    /// over. Other systems leave many orders open for ever.
+    func awaitsResult(_ order: FoundRecord) throws -> Bool {
+        let limitMs = try firstStoredMs(order.row) - Self.slowestTest.signedMs
+        let before = DateMatch(.endsBefore, lowMs: limitMs, highMs: limitMs)
+        let placed = IndexClause.date(parameter: "authored", anyOf: [before])
+        let due = IndexClause.date(parameter: "occurrence", anyOf: [before])
+        let isImported = IndexClause.any([
+            .all([placed, .missing(parameter: "occurrence", true)]),
+            .all([due, .any([placed, .missing(parameter: "authored", true)])]),
+        ])
+        return try holds([.status(Order.openStatuses), .not(isImported)], order)
+    }
+
+    /// Whether an order awaits its result, or may have been closed by it.
     private func wasFollowed(_ order: FoundRecord) throws -> Bool {
-        try order.row.version > 1 || holds([.status(Order.openStatuses)], order)
+        try order.row.version > 1 || awaitsResult(order)
     }
 
     /// Whether a specimen was taken during a visit that is open, or ended no more than so long ago.

@@ -24,6 +24,11 @@ extension OrdersFeature: EndpointProvider {
             "/escalations", name: "escalations", permission: .roles(staff),
             summary: "Critical results escalated to the caller.", problems: [404, 410]
         ) { try await OrderHandler($0).escalationsPage() },
+        Endpoint.page(
+            OldResults.path, name: "oldResults",
+            permission: .roles([.practitioner, .privacyOfficer]),
+            summary: "Critical results that arrived long after their date.", problems: [404, 410]
+        ) { try await OrderHandler($0).oldResultsPage() },
     ]
 
     private static let forms: [Endpoint] = [
@@ -58,6 +63,11 @@ extension OrdersFeature: EndpointProvider {
                 permission: .roles([.practitioner]),
                 summary: "Acknowledge a critical result that has no order."
             ) { try await OrderHandler($0).acknowledgeWithoutOrder() },
+            Endpoint.post(
+                "/old-results/acknowledge", name: "acknowledgeOldResults",
+                permission: .roles([.practitioner]),
+                summary: "Acknowledge a page of critical results with an old date."
+            ) { try await OrderHandler($0).acknowledgeOldResults() },
         ],
     ].flatMap { $0 }
 

@@ -64,15 +64,15 @@ extension OrderHandler {
                 .conflict, "this result has changed, has an order, or is not critical",
                 hint: "reload the page and review it")
         }
-        for part in [part] + others {
-            let new = ResultAcknowledgement(
-                record: "\(part.stored.row.record)", version: part.key, person: "\(caller.person)",
-                atMs: nowMs)
-            try await node.criticalResults.acknowledgements.update(part.key) {
-                $0 == nil ? new : nil
-            }
-        }
+        for part in [part] + others { try await storeAcknowledgement(of: part) }
         return try await acknowledged(part.stored.row, at: part.path)
+    }
+
+    func storeAcknowledgement(of part: ResultPart) async throws {
+        let new = ResultAcknowledgement(
+            record: "\(part.stored.row.record)", version: part.key, person: "\(caller.person)",
+            atMs: nowMs)
+        try await node.criticalResults.acknowledgements.update(part.key) { $0 == nil ? new : nil }
     }
 
     /// The set that a vital sign belongs to, and its other values that the caller may read.

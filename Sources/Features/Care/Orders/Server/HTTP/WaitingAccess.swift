@@ -32,6 +32,9 @@ extension OrderHandler {
             try await node.criticalResults.withoutRequester(nil).results
         }
         await FailureLog.attempt("looking for alarms") { try await node.alarms.pending() }
+        await FailureLog.attempt("looking for old results") {
+            try await node.oldResults.updateAccess()
+        }
     }
 
     /// It asks a new reader, because the request's own keeps its decisions.

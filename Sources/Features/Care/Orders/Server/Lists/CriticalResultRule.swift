@@ -165,12 +165,8 @@ final class CriticalResultRule: WorklistRule {
         try await access.part(access.records.open(row, for: .rule, isDecided: true))
     }
 
-    /// A report is acknowledged with the value that makes it critical.
     private func isAcknowledged(_ item: Item, of row: VersionRow) throws -> Bool {
-        let values = try item.valueIDs.compactMap {
-            try index.current(type: "Observation", fhirID: $0)
-        }
-        return try ([row] + values).contains(where: acknowledgements.has)
+        try acknowledgements.has(row, orValues: item.valueIDs, index)
     }
 
     private func laterResults(_ item: Item, of found: FoundRecord, in scope: IndexScope) throws

@@ -155,14 +155,13 @@ struct PendingResultRule: WorklistRule {
         return (parts.filter { !$0.row.deleted && seen.insert($0.row.record).inserted }, missingIDs)
     }
 
-    /// Whether an order is closed, was old on arrival like all its results, and none was revised.
+    /// Whether an order awaits nothing, was old on arrival like all its results, and none was
+    /// revised.
     private func isHistory(_ order: FoundRecord, _ parts: [FoundRecord]) throws -> Bool {
         let arrivedMs = UInt64(clamping: order.row.lastUpdatedMs)
         let recent = DateMatch.within(days: FoundRecord.historyDays, of: arrivedMs)
-        let isCurrent = IndexClause.any([
-            .status(Order.openStatuses), .date(parameter: "authored", anyOf: [recent]),
-        ])
-        return try parts.allSatisfy(index.mayBeHistory) && !index.holds([isCurrent], order)
+        return try parts.allSatisfy(index.mayBeHistory) && !index.awaitsResult(order)
+            && !index.holds([.date(parameter: "authored", anyOf: [recent])], order)
             && !parts.contains { try index.holds([Self.revised], $0) }
     }
 }

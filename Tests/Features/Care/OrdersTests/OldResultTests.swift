@@ -1,0 +1,73 @@
+import CairnKit
+import Testing
+
+@testable import NodeTestSupport
+@testable import Orders
+
+/// A critical result that may be imported history raises no alarm, but a doctor is asked about it.
+@Suite(.features) struct OldResultTests {
+    private func listed(_ page: TestReply) -> Set<String> {
+        Set(page.text.matches(of: /href="\/results\/Observation\/(\w+)"/).map { String($0.1) })
+    }
+
+    @Test func anImportMakesOneLineAndIsReviewedPageByPage() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let ward = try await Ward(network)
+            let doctor = ward.doctor
+            let old = ward.result("2823-3", "7.5 mmol/L", daysAgo: 400)
+            let flag = #","interpretation":[{"coding":[{"code":"AA"}]}]"#
+            let placed = Instant.format(Int64(network.nowMs) - Duration.days(401).signedMs)
+            try await ward.write((0..<50).map { ("Observation/h\($0)", old) })
+            try await network.pass(ms: 1_000)
+            try await ward.write([
+                ("Observation/normal", ward.result("2823-3", "4.1 mmol/L", daysAgo: 400)),
+                ("Observation/flagged", ward.result("600-7", "Growth", daysAgo: 400) + flag),
+                ("ServiceRequest/o", Ward.order("active") + #","authoredOn":"\#(placed)""#),
+                ("Observation/ordered", old + "," + Ward.basedOn("o")),
+                ("Observation/alarm", ward.potassium(7.5)),
+            ])
+            let inbox = try await doctor.get("/inbox")
+            #expect(inbox.shows("await review: 52.", "/old-results") && !inbox.shows("/orders/o"))
+            #expect(listed(inbox) == ["alarm"])
+            #expect(try await !ward.technician.get("/inbox").shows("/old-results"))
+
+            try await network.restart(ward.site)
+            let first = try await doctor.get("/old-results")
+            #expect(first.shows("1 to 50 of 52."))
+            #expect(listed(first).isSuperset(of: ["flagged", "ordered"]))
+            let changed = ward.result("600-7", "More growth", daysAgo: 400) + flag
+            try await ward.write([("Observation/flagged", changed)])
+            try await doctor.save("/old-results/acknowledge", ["seen": first.value("seen")])
+            let rest = try await doctor.get("/old-results")
+            #expect(listed(rest).count == 3 && listed(rest).contains("flagged"))
+            try await doctor.save("/old-results/acknowledge", ["seen": rest.value("seen")])
+            #expect(try await !doctor.get("/inbox").shows("/old-results"))
+        }
+    }
+
+    @Test func onlyOnePageOfResultsOpensCharts() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let ward = try await Ward(network)
+            let officer = try await ward.site.enrol(.privacyOfficer)
+            let other = try await ward.site.staff(.practitioner, "Dr. Okafor")
+            let old = ward.result("2823-3", "7.5 mmol/L", daysAgo: 400)
+            try await ward.write([("Observation/first", old)], of: "42")
+            try await network.pass(ms: 1_000)
+            try await ward.write((0..<50).map { ("Observation/h\($0)", old) })
+            try await officer.setPolicy(treatingOnly: true)
+
+            let page = try await other.get("/old-results")
+            #expect(page.shows("Awaiting review: 51.", "Not shown to you: 1."))
+            #expect(try await other.get("/fhir/Observation/first").status != 200)
+            try await other.save("/old-results/acknowledge", ["seen": page.value("seen")])
+            #expect(try await listed(other.get("/old-results")) == ["first"])
+            #expect(try await other.get("/fhir/Observation/h0").status != 200)
+
+            try await officer.setPolicy(restricting: .all)
+            try await officer.label("Observation", "first", as: "sdv")
+            #expect(try await listed(other.get("/old-results")).isEmpty)
+            let hidden = try await officer.get("/old-results")
+            #expect(hidden.shows("Hidden from every doctor") && !hidden.shows("7.5 mmol"))
+        }
+    }
+}
