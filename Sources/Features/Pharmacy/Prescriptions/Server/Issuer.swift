@@ -76,7 +76,6 @@ final class Issuer: Sendable {
     init(_ ledger: PrescriptionLedger, _ services: FeatureServices) {
         self.ledger = ledger
         disclosures = services[ShareExchange.self].disclosures
-
     }
 
     var access: AccessControl { ledger.access }
@@ -112,10 +111,11 @@ final class Issuer: Sendable {
         former.remove(subject)
         let query = IndexQuery(type: "Patient", clauses: [.subject(anyOf: [subject])], limit: 1)
         let patient = try records.index.rows(query, in: .whole).first?.row
+        let current = token(subject)
         return Source(
             found: found, stored: stored, secret: secret,
-            order: try MedicationOrder(try stored.served()), token: token(subject),
-            id: try token(subject).id(issuer: access.member),
+            order: try MedicationOrder(try stored.served()), token: current,
+            id: try current.id(issuer: access.member),
             formerIDs: try former.sorted().map { try token($0).id(issuer: access.member) },
             firstAuthor: first.0.sidecar.author, patient: patient,
             isDeceased: try patient.map { try access.isDeceased($0.record) } ?? false,

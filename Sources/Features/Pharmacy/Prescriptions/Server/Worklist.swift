@@ -25,7 +25,7 @@ extension PrescriptionHandler {
         -> (list: PrescriptionAPI.Worklist, page: ListPage)
     {
         let unfilled = try await toFill.entries()
-        let doctors = try Set(unfilled.map(\.item.author)).filter(issuer.isPractitioner)
+        let doctors = try Set(unfilled.map { $0.item.author }).filter(issuer.isPractitioner)
         // Looking up each patient's team would cost more than all else. The shown ones get that.
         let onDuty = caller.holds(.pharmacist) ? reader.beyondTreatingTeam : reader
         func isOrdinary(_ entry: Worklist<FillRule>.Entry) -> Bool {
@@ -33,16 +33,19 @@ extension PrescriptionHandler {
         }
         let sample = unfilled.first(where: isOrdinary)?.found
         let readsAll = try sample.map { try onDuty.mayReadAllOrdinary(like: $0) } ?? false
-        let readable = try unfilled.filter { entry in
+        // By their places, because entries are slow to copy.
+        let readable = try unfilled.indices.filter { place in
+            let entry = unfilled[place]
             guard doctors.contains(entry.item.author) else { return false }
             guard isOrdinary(entry) else { return try reader.mayRead(entry.found) }
             return try readsAll || onDuty.mayRead(entry.found)
         }
-        let all = readable.map(\.found).reversed()
-            .sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }
-        let (rows, page) = try listPage(of: all, size: size)
+        let times = unfilled.map { $0.found.row.lastUpdatedMs }
+        let all = readable.reversed().sorted { times[$0] > times[$1] }
+        let (places, page) = try listPage(of: all, size: size)
         var lines = [PrescriptionAPI.Waiting]()
-        for found in rows {
+        for place in places {
+            let found = unfilled[place].found
             guard let source = try await issuer.source(found.row.record),
                 let entry = try await listedEntry(of: source)
             else { continue }
