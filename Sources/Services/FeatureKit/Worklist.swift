@@ -14,8 +14,9 @@ import Synchronization
 /// instead.
 ///
 /// The items are held in memory, and their positions are saved in the encrypted index. After a
-/// clean stop only those records are judged again. After a crash the list is rebuilt from them and
-/// from the rule's candidates. A list that somebody reads is rebuilt before the others.
+/// clean stop only those records are judged again, or taken from their summaries. After a crash the
+/// list is rebuilt from them and from the rule's candidates. A list that somebody reads is rebuilt
+/// before the others.
 package final class Worklist<Rule: WorklistRule>: Sendable {
     /// An open record.
     package typealias Entry = (found: FoundRecord, item: Rule.Item)
@@ -43,14 +44,24 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
         var candidates = [Identifier]()
         /// What a rebuild has yet to judge.
         var backlog = [Identifier]()
-        /// The records that were listed before the start and have not been judged since.
-        var restored = Set<Identifier>()
+        /// The positions of the records that were listed before the start and not judged since.
+        var restored: [Identifier: Int64] = [:]
+        /// The rule's summaries of those that nothing has affected since.
+        var summaries: [Identifier: Data] = [:]
+        /// Whether `restored` was added to the backlog.
+        var isLoading = false
         /// What the list was built for; `nil` until it is.
         var revision: String?
         var failures: [Identifier: any Error] = [:]
         /// Whether an open record was judged since `sequel` was last scheduled.
         var isAltered = false
         var sequel: (@Sendable () async throws -> Void)?
+
+        mutating func beginLoading() {
+            // Neighbours share packs and pages of the index.
+            if !isLoading { backlog += restored.sorted { $0.value > $1.value }.map { $0.key } }
+            isLoading = true
+        }
     }
 
     /// The list as the index stores it.
@@ -60,6 +71,8 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
         var changed: [Int64] = []
         var revision: String?
         var lastWrite: Int64?
+        /// By position.
+        var summaries: [Int64: Data]?
     }
 
     private enum Job { case catchUp, sequel, save }
@@ -106,6 +119,7 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
     package func entries(where isWanted: (Entry) throws -> Bool = { _ in true }) async throws
         -> [Entry]
     {
+        state.withLock { $0.beginLoading() }
         try await scheduler.runForReader(advanceRebuild)
         return try await reviewedEntries(where: isWanted)
     }
@@ -181,6 +195,7 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
             state.withLock { state in
                 state.candidates.removeLast()
                 state.backlog += affected
+                for record in affected { state.summaries[record] = nil }
                 guard state.candidates.isEmpty else { return }
                 state.candidates = []
                 state.backlog = Array(Set(state.backlog))
@@ -188,8 +203,8 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
             return true
         }
         guard let record = state.withLock({ $0.backlog.popLast() }) else {
-            // This frees its memory.
-            state.withLock { $0.backlog = [] }
+            // This frees its memory, unless a reader has just refilled it.
+            state.withLock { if $0.backlog.isEmpty { $0.backlog = [] } }
             return false
         }
         let turn = await turns.take([Rule.name])
@@ -210,6 +225,7 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
         }
         state.withLock { state in
             state.due.formUnion(state.listed.keys)
+            state.summaries = [:]
             state.revision = revision
         }
     }
@@ -245,13 +261,16 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
     }
 
     private func judge(_ record: Identifier) async throws {
-        let wasListed = state.withLock { state in
-            state.due.remove(record)
-            return state.listed[record] != nil || state.restored.contains(record)
+        let (wasListed, summary) = state.withLock { state -> (Bool, Data?) in
+            let isDue = state.due.remove(record) != nil
+            let summary = state.summaries.removeValue(forKey: record)
+            return (
+                state.listed[record] != nil || state.restored[record] != nil, isDue ? nil : summary
+            )
         }
         var new: Listed?
         if let found = try records.index.found(record: record), !found.row.deleted,
-            let item = try await rule.item(for: found, wasListed: wasListed),
+            let item = try await currentItem(for: found, wasListed: wasListed, summary),
             let position = try positions(of: [record]).first
         {
             new = Listed((found, item), at: position)
@@ -261,8 +280,17 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
         state.withLock { [new] state in
             if wasListed || new != nil { state.isAltered = true }
             state.listed[record] = new
-            state.restored.remove(record)
+            state.restored[record] = nil
         }
+    }
+
+    private func currentItem(for found: FoundRecord, wasListed: Bool, _ summary: Data?) async throws
+        -> Rule.Item?
+    {
+        if let summary, let known = rule.item(for: found, summary: [UInt8](summary)) {
+            return known
+        }
+        return try await rule.item(for: found, wasListed: wasListed)
     }
 
     // MARK: Saving
@@ -272,29 +300,47 @@ package final class Worklist<Rule: WorklistRule>: Sendable {
         let stored = try JSONDecoder().decode(Saved.self, from: Data(bytes))
         var state = State()
         try records.index.ask { index in
-            state.restored = Set(try stored.listed.compactMap(index.record(at:)))
+            for position in stored.listed {
+                guard let record = try index.record(at: position) else { continue }
+                state.restored[record] = position
+                state.summaries[record] = stored.summaries?[position]
+            }
             state.candidates = try stored.changed.compactMap(index.record(at:))
             if try stored.lastWrite == index.lastWrite { state.revision = stored.revision }
         }
-        state.backlog = Array(state.restored)
+        if !rule.loadsOnFirstRead { state.beginLoading() }
         self.state.withLock { [state] in $0 = state }
         saved.withLock { $0 = stored }
+        // An erasure would not reach the stored summaries.
+        if stored.summaries?.isEmpty == false { try save(isStopping: false) }
     }
 
     private func save(isStopping: Bool) throws {
         let state = state.withLock { $0 }
-        let listed = try state.listed.values.map(\.position) + positions(of: Array(state.restored))
+        let listed = state.listed.values.map(\.position) + Array(state.restored.values)
         var next = Saved(listed: listed.sorted())
         if isStopping {
             let waiting = state.due.union(state.changed).union(state.candidates + state.backlog)
             next.changed = try positions(of: Array(waiting))
             next.revision = state.gone.isEmpty ? state.revision : nil
             next.lastWrite = try records.index.ask { try $0.lastWrite }
+            if next.revision != nil { next.summaries = summaries(in: state, without: waiting) }
         }
         guard next != saved.withLock({ $0 }) else { return }
         let bytes = [UInt8](try JSONEncoder().encode(next))
         try records.index.ask { try $0.reindex([], meta: (Self.metaKey, bytes)) }
         saved.withLock { [next] in $0 = next }
+    }
+
+    private func summaries(in state: State, without waiting: Set<Identifier>) -> [Int64: Data] {
+        var all = [Int64: Data]()
+        for (record, position) in state.restored where !waiting.contains(record) {
+            all[position] = state.summaries[record]
+        }
+        for (record, listed) in state.listed where !waiting.contains(record) {
+            all[listed.position] = rule.summary(of: listed.entry.item).map { Data($0) }
+        }
+        return all
     }
 
     private func positions(of ids: [Identifier]) throws -> [Int64] {

@@ -11,6 +11,9 @@ package protocol WorklistRule: Sendable {
     static var name: String { get }
     /// What the rule depends on apart from records. When it changes, the list is rebuilt.
     var revision: String { get }
+    /// Whether the items from before a start are judged only once the list is read. For a long list
+    /// on which no alarm depends.
+    var loadsOnFirstRead: Bool { get }
 
     /// The records from which the list is rebuilt, as if each had just been written.
     func candidates() throws -> [IndexQuery]
@@ -30,6 +33,13 @@ package protocol WorklistRule: Sendable {
 
     /// Judges a record that is not deleted and may be of any type; `nil` if it is not open.
     func item(for found: FoundRecord, wasListed: Bool) async throws -> Item?
+
+    /// What a clean stop stores of an item, so that its record need not be opened after the start.
+    /// It MUST name no patient, and change only with what `affected` reports. `nil` by default.
+    func summary(of item: Item) -> [UInt8]?
+
+    /// The item again; `nil` has the record judged.
+    func item(for found: FoundRecord, summary: [UInt8]) -> Item?
 
     /// Whether an item must be judged again although no record has changed. Each read asks this of
     /// each item, so it must be quick.
@@ -54,6 +64,9 @@ extension FoundRecord {
 
 extension WorklistRule {
     package var revision: String { "" }
+    package var loadsOnFirstRead: Bool { false }
     package func affected(by change: FoundRecord) throws -> [Identifier] { [change.row.record] }
+    package func summary(of item: Item) -> [UInt8]? { nil }
+    package func item(for found: FoundRecord, summary: [UInt8]) -> Item? { nil }
     package func isStale(_ item: Item, of found: FoundRecord) throws -> Bool { false }
 }

@@ -12,6 +12,8 @@ import Testing
         static let name = "places"
 
         let judged = Watched(0)
+        var loadsOnFirstRead = false
+        var summarises = false
 
         func candidates() -> [IndexQuery] { [IndexQuery(type: "Location")] }
         func follows(_ change: FoundRecord) -> Bool { change.row.type == "Location" }
@@ -20,6 +22,81 @@ import Testing
             judged.withLock { $0 += 1 }
             return found.row.fhirID
         }
+
+        func summary(of item: String) -> [UInt8]? { summarises ? Array(item.utf8) : nil }
+
+        func item(for found: FoundRecord, summary: [UInt8]) -> String? {
+            String(decoding: summary, as: UTF8.self)
+        }
+    }
+
+    /// With services of its own, a list has no worker.
+    private func detachedContext(of node: CairnNode) -> NodeContext {
+        NodeContext(
+            configuration: node.configuration, identity: node.identity, access: node.access,
+            records: node.records, finality: node.finality, clock: node.access.clock,
+            services: FeatureServices())
+    }
+
+    @Test(arguments: [false, true]) func aStartMayLeaveOldItemsToTheFirstRead(leaves: Bool)
+        async throws
+    {
+        try await TestNetwork.with(["Clinic"]) { network in
+            let site = network[0]
+            for id in ["a", "b", "c"] { try await site.put("Location", id) }
+            let node = site.node
+            let former = Worklist(Places(), detachedContext(of: node))
+            #expect(try await former.entries().count == 3)
+            former.close()
+
+            let list = Worklist(Places(loadsOnFirstRead: leaves), detachedContext(of: node))
+            let hasCaughtUp = Watched(false)
+            list.afterChanges { hasCaughtUp.change { $0 = true } }
+            try await site.put("Location", "d")
+            let environment = WorkerEnvironment(outside: nil, consortium: node.consortium) { true }
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { await list.run(environment) }
+                try await hasCaughtUp.until { $0 }
+                group.cancelAll()
+            }
+            #expect(list.rule.judged.withLock { $0 } == (leaves ? 1 : 4))
+            #expect(try await list.entries().map(\.item) == ["a", "b", "c", "d"])
+        }
+    }
+
+    @Test func summariesStandOnlyForWhatIsUnchangedSinceACleanStop() async throws {
+        try await TestNetwork.with(["Clinic"]) { network in
+            let site = network[0]
+            for id in ["a", "b", "c"] { try await site.put("Location", id) }
+            let node = site.node
+            func start() -> Worklist<Places> {
+                Worklist(
+                    Places(loadsOnFirstRead: true, summarises: true), detachedContext(of: node))
+            }
+            func judgements(reading list: Worklist<Places>) async throws -> Int {
+                #expect(try await list.entries().map(\.item).starts(with: ["a", "b", "c"]))
+                return list.rule.judged.withLock { $0 }
+            }
+            let first = start()
+            #expect(try await judgements(reading: first) == 3)
+            first.close()
+
+            // Nobody reads this one, and it stops with a record yet to judge.
+            let second = start()
+            let row = try #require(try node.records.index.current(type: "Location", fhirID: "b"))
+            second.review([row.record])
+            second.close()
+            let third = start()
+            #expect(try await judgements(reading: third) == 1)
+
+            // That one was not closed, as in a crash.
+            let fourth = start()
+            #expect(try await judgements(reading: fourth) == 3)
+            fourth.close()
+
+            try await site.put("Location", "d")
+            #expect(try await judgements(reading: start()) == 4)
+        }
     }
 
     @Test func reviewedRecordsAreListedBeforeTheRestIsRebuilt() async throws {
@@ -27,12 +104,7 @@ import Testing
             let site = network[0]
             for id in ["a", "b", "c"] { try await site.put("Location", id) }
             let node = site.node
-            // With services of its own, the list has no worker.
-            let context = NodeContext(
-                configuration: node.configuration, identity: node.identity, access: node.access,
-                records: node.records, finality: node.finality, clock: node.access.clock,
-                services: FeatureServices())
-            let list = Worklist(Places(), context)
+            let list = Worklist(Places(), detachedContext(of: node))
             let row = try #require(try node.records.index.current(type: "Location", fhirID: "b"))
             list.review([row.record])
             try await site.put("Location", "d")

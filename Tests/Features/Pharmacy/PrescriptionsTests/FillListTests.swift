@@ -15,6 +15,8 @@ import Testing
                 try await prescribe(closed, "completed", stage)
                 try await expect(open, stage)
 
+                // These changes meet a list that nobody has read since the start.
+                try await stage.net.restart(stage.net[0])
                 let some = open.sorted().shuffled(using: &random)
                 try await prescribe([some[0]], "stopped", stage)
                 let fill = try await stage.pharmacists[0].ask(

@@ -33,6 +33,8 @@ final class FillRule: WorklistRule {
 
     fileprivate func record(of id: Digest) -> Identifier? { known.withLock { $0[id] } }
 
+    var loadsOnFirstRead: Bool { true }
+
     func candidates() -> [IndexQuery] { [IndexQuery(type: "MedicationRequest", clauses: active)] }
 
     func follows(_ change: FoundRecord) -> Bool {
@@ -60,11 +62,32 @@ final class FillRule: WorklistRule {
         let item = Item(
             id: source.id, terms: terms, author: source.stored.sidecar.author,
             isActive: source.order.status == "active")
+        remember(record, as: item.id)
+        return try isOver(item) ? nil : item
+    }
+
+    func summary(of item: Item) -> [UInt8]? {
+        let flag: [UInt8] = [item.isActive ? 1 : 0]
+        return flag + item.id.bytes + item.author.bytes + Wire.encode(item.terms)
+    }
+
+    /// The next read finds out whether it is over by now.
+    func item(for found: FoundRecord, summary: [UInt8]) -> Item? {
+        let afterFlag = summary.dropFirst()
+        let afterID = afterFlag.dropFirst(Digest.size)
+        guard let id = Digest(afterFlag.prefix(Digest.size)),
+            let author = Identifier(afterID.prefix(Identifier.size)),
+            let terms = WirePrescriptionTerms(command: Array(afterID.dropFirst(Identifier.size)))
+        else { return nil }
+        remember(found.row.record, as: id)
+        return Item(id: id, terms: terms, author: author, isActive: summary.first == 1)
+    }
+
+    private func remember(_ record: Identifier, as id: Digest) {
         known.withLock { known in
             if known.count >= Self.knownMax { known = [:] }
-            known[source.id] = record
+            known[id] = record
         }
-        return try isOver(item) ? nil : item
     }
 
     func isStale(_ item: Item, of found: FoundRecord) throws -> Bool {

@@ -30,6 +30,8 @@ struct CurrentInvoices: WorklistRule {
 
     private var sinceMs: Int64 { Int64(clamping: records.clock()) - Self.recentMs }
 
+    var loadsOnFirstRead: Bool { true }
+
     func candidates() -> [IndexQuery] {
         let recent = DateMatch(.greaterOrEqual, lowMs: sinceMs, highMs: sinceMs)
         return [Self.issued, .lastUpdated(anyOf: [recent])].map {

@@ -19,6 +19,8 @@ struct UnbilledVisits: WorklistRule {
 
     private var index: RecordIndex { records.index }
 
+    var loadsOnFirstRead: Bool { true }
+
     func candidates() -> [IndexQuery] { [IndexQuery(type: "Encounter", clauses: Self.closed)] }
 
     func follows(_ change: FoundRecord) -> Bool {
