@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import ClinicalModel
 import ConsoleKit
