@@ -9,7 +9,7 @@ const panel = document.getElementById("consultation");
 const form = () => panel.querySelector("form");
 const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
 const status = make("span", { id: "draft-state", role: "status", className: "quiet" });
-const isUsed = (part) => [...part.querySelectorAll("input:not([type=hidden]), select, textarea")]
+const isUsed = (part) => [...part.querySelectorAll("input:not([type=hidden], [type=radio]), select, textarea")]
   .some((input) => (input.type === "checkbox" ? input.checked : input.value));
 const conflict = `conflict ${location.pathname}`;
 const keyPlace = `form-key ${form().getAttribute("action")}`;

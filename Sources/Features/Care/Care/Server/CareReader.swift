@@ -119,14 +119,15 @@ struct CareReader: RouteHandler {
             .filter { !$0.isCopy && ids.contains($0.patientID) }
     }
 
-    /// With the clinic's offset, so that its date is the clinic's day.
+    /// With the clinic's offset. A chart's entries take `Chart.time` instead.
     var now: String { zone.local(LocalTime(ms: nowMs)).text }
 
     /// The value of a date or dateTime field that must not lie in the future.
     func past(_ name: String, _ values: FormValues) throws -> String? {
         guard let text = values[name], let time = LocalTime(text) else { return nil }
-        // A local day begins up to 14 hours before the same day in UTC.
-        let slackMs = text.contains("T") ? LocalTime.toleranceMs : Duration.hours(14).signedMs
+        // In an unknown zone, a day begins up to 14 hours before the same day in UTC.
+        let ahead: Duration = Local.zone.map { .minutes($0.offsetMinutes(nowMs)) } ?? .hours(14)
+        let slackMs = text.contains("T") ? LocalTime.toleranceMs : ahead.signedMs
         guard time.ms <= nowMs + slackMs else {
             throw FormError(name, localized("This must not be in the future."))
         }

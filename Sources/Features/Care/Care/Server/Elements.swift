@@ -72,12 +72,8 @@ struct LocalTime {
 
     var date: CivilDate { CivilDate(ms: adding(.minutes(offsetMinutes)).ms) }
 
-    var text: String {
-        let clock = Instant.format(adding(.minutes(offsetMinutes)).ms).dropLast(".000Z".count)
-        let parts = [abs(offsetMinutes) / 60, abs(offsetMinutes) % 60]
-        return clock + (offsetMinutes < 0 ? "-" : "+")
-            + parts.map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
-    }
+    /// In whole seconds, as a form takes it.
+    var text: String { FHIRTime.dateTime(ms - ms % 1_000, offsetMinutes: offsetMinutes) }
 
     /// A day as it was written, or a moment in the page's zone.
     static func words(_ text: String?) -> String? {

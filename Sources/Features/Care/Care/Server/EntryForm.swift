@@ -32,6 +32,14 @@ struct EntryForm: Sendable {
 
     static let deskTurn = "desk"
 
+    /// The forms, besides the desk's, that act in the present whatever visit is open.
+    private static let undated = [
+        "death", "details", "hold", "invoice", "omitted", "reconcile", "resume", "round", "stop",
+    ]
+
+    /// Whether its entries take the time of the open visit.
+    var isDated: Bool { !isDeskWork && !Self.undated.contains(name) }
+
     func path(_ patient: String) -> String { "/care/patients/\(patient)/\(name)" }
 
     var endpoints: [Endpoint] {
@@ -54,10 +62,12 @@ struct EntryForm: Sendable {
             returnsToMedicines
             ? MedicationPage.medicinesPath(chart.patient.id) : "/patients/\(chart.patient.id)"
         let visit = ["appointment", "move", "details"].contains(name) ? nil : chart.visit
+        let own = try await fields(chart)
         let form = Form(
             localized(key: title),
             action: path(chart.patient.id) + (call.query.map { "?\($0)" } ?? ""),
-            fields: try await fields(chart), button: localized(key: button), cancel: back
+            fields: isDated ? chart.visitTime.asking(before: own) : own,
+            button: localized(key: button), cancel: back
         ) { html in
             html.styleSheet("care.css")
             if let visit {
@@ -71,8 +81,13 @@ struct EntryForm: Sendable {
                 isDeskWork ? Self.deskTurn : chart.patient.reference
             ])
             defer { turn.end() }
-            let chart = isDeskWork ? try await Chart(handler, patient: chart.patient.id) : chart
-            let entries = try await entries(chart, values)
+            var chart = isDeskWork ? try await Chart(handler, patient: chart.patient.id) : chart
+            var entered = values.values
+            if isDated {
+                chart = try chart.dated(by: values)
+                entered["time"] = [values["time"] ?? chart.time.text]
+            }
+            let entries = try await entries(chart, FormValues(entered))
             let warnings = chart.doubts.warnings
             let details = chart.doubts.details
             if let page = await handler.confirmation(of: warnings, form, values, details: details) {
@@ -102,16 +117,20 @@ struct Chart {
     let handler: CareReader
     let patient: CareRecord
     var visit: CareRecord?
+    let visitTime: VisitTime
+    /// The clinical time of new entries.
+    private(set) var time: EntryTime
     let author: JSONObject
-    fileprivate let doubts = Doubts()
+    let doubts = Doubts()
 
-    fileprivate final class Doubts {
+    final class Doubts {
         var warnings: [String] = []
         var details: PageSection?
         var introduction: PageSection?
     }
 
-    init(_ handler: CareReader, patient id: String) async throws {
+    /// - Parameter chosen: a visit to use instead of the open one.
+    init(_ handler: CareReader, patient id: String, in chosen: CareRecord? = nil) async throws {
         self.handler = handler
         let named = try await handler.read("Patient", id)
         // A stay or an appointment may still name a merged duplicate.
@@ -127,8 +146,19 @@ struct Chart {
                 .conflict, "this patient record was replaced by another",
                 hint: "open the patient's page and follow the link to the current record")
         }
-        visit = try await handler.openVisit(of: patient)
+        let visit = chosen == nil ? try await handler.openVisit(of: patient) : chosen
+        self.visit = visit
+        visitTime = try VisitTime(visit?.stored, handler.records.index, nowMs: handler.nowMs)
+        time = visitTime.present
         author = try await handler.author()
+    }
+
+    /// The chart with the time and the visit that a form's entries belong to.
+    func dated(by values: FormValues) throws -> Chart {
+        var chart = self
+        chart.time = try visitTime.entryTime(values)
+        if chart.time.visit == nil { chart.visit = nil }
+        return chart
     }
 
     /// Delays saving the entries until the user has confirmed these warnings.

@@ -20,6 +20,8 @@ struct Filling {
     /// A response whose answers the form starts with.
     var earlier: JSONView?
     var introduction: PageSection?
+    /// `nil` for a patient, who answers outside any visit.
+    var visit: VisitTime?
 
     /// How far a workstation's clock may be ahead.
     private static let clockSkewMs = Duration.minutes(15).signedMs
@@ -28,11 +30,11 @@ struct Filling {
             "source", "Who gave the answers",
             .radio([("patient", "The patient"), ("staff", "I measured or assessed them")]),
             isRequired: true),
-        Field("time", "Answered", .dateTime, isRequired: true),
+        Field("time", "Answered", .dateTime, isRequired: true, initial: "now"),
     ]
 
     private var extraFields: [Field] {
-        (isStaff ? Self.staffFields : []) + [Field("version", "", .hidden)]
+        (visit?.asking(before: Self.staffFields) ?? []) + [Field("version", "", .hidden)]
     }
 
     /// Shows the form on GET. On POST, passes valid answers to `save`.
@@ -40,8 +42,9 @@ struct Filling {
         let version = "\(questionnaire.row.version)"
         guard handler.call.head.method == .post else {
             var first = Sheet.values(questionnaire.items, from: earlier)
+            first.merge(FormValues(initial: extraFields).values) { $1 }
             first["version"] = [version]
-            first["time"] = [earlier?["authored"]?.string ?? "now"]
+            if let authored = earlier?["authored"]?.string { first["time"] = [authored] }
             if questionnaire.entryMode != .random {
                 first["step"] = [
                     "\(try Sheet(questionnaire.items, FormValues(first)).step(after: -1))"
@@ -135,7 +138,8 @@ struct Filling {
         guard sheet.parts.flatMap(\.instances).contains(where: \.isAnswered) else {
             throw FormError(nil, localized("Answer at least one question."))
         }
-        let time = (isStaff ? values["time"] : nil) ?? handler.now
+        let entry = try visit?.entryTime(values) ?? handler.present
+        let time = (isStaff ? values["time"] : nil) ?? entry.text
         guard
             FHIRTime.range(time)?.lowMs ?? 0 <= Int64(clamping: handler.clock()) + Self.clockSkewMs
         else {
@@ -147,13 +151,12 @@ struct Filling {
         let title = JSONObject([
             "url": JSONView.core + "display", "valueString": questionnaire.json.title,
         ])
-        let visit = isStaff ? try handler.reader.openVisit(of: patient.row) : nil
         let response = JSONObject([
             "meta": JSONObject(["security": questionnaire.json.labels]),
             "identifier": JSONObject.identifier(Extraction.formSystem, key),
             "questionnaire": questionnaire.canonical,
             "_questionnaire": JSONObject(["extension": [title]]), "status": "completed",
-            "subject": subject, "encounter": visit,
+            "subject": subject, "encounter": entry.encounter,
             "authored": time, "author": author,
             "source": isStaff && values["source"] == "patient" ? subject : author,
             "item": try sheet.responseItems(),

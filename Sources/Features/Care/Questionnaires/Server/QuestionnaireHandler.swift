@@ -6,7 +6,8 @@ import Terminology
 struct QuestionnaireHandler: RouteHandler {
     let context: RouteContext
 
-    var now: String { Instant.format(Int64(clamping: clock())) }
+    var present: EntryTime { EntryTime(nowMs: Int64(clamping: clock())) }
+    var now: String { present.text }
     var isClinician: Bool {
         !QuestionnairesFeature.clinicians.isDisjoint(with: call.caller?.roles ?? [])
     }
@@ -99,6 +100,7 @@ struct QuestionnaireHandler: RouteHandler {
         var filling = Filling(
             handler: self, questionnaire: questionnaire, patient: patient,
             author: try await author(), isStaff: true, action: path)
+        filling.visit = try await reader.visitTime(of: patient.row, nowMs: present.ms)
         if let id = try parameters.value("from") {
             let row = try reader.compartment(patient.row.record).row(
                 type: "QuestionnaireResponse", id: id)

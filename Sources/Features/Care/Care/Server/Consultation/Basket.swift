@@ -38,7 +38,7 @@ struct Basket {
 
     /// - Parameter typed: `values` without the answers to a review.
     init(_ values: FormValues, typed: FormValues, _ panel: ConsultationPanel) async throws {
-        chart = panel.chart
+        chart = try panel.chart.dated(by: values)
         scope = panel.scope
         hasDied = try await PatientBanner(
             panel.chart.patient.stored, missing: [], panel.chart.handler.reader
@@ -133,8 +133,8 @@ struct Basket {
                 (
                     prefix,
                     try await BasketPrescription(
-                        row, for: chart.patient.stored, adding: elements(prefix), after: earlier,
-                        handler.context)
+                        row, for: chart.patient.stored, at: chart.time, adding: elements(prefix),
+                        after: earlier, handler.context)
                 ))
         case .test:
             guard try !skips("ServiceRequest", prefix, row["test"]) else { return }
@@ -166,7 +166,7 @@ struct Basket {
             "verificationStatus": JSONObject.hl7("condition-ver-status", certainty),
             "category": [JSONObject.hl7("condition-category", category)], "code": code,
             "subject": chart.subject,
-            "recordedDate": handler.now, "recorder": chart.author,
+            "recordedDate": chart.time.text, "recorder": chart.author,
         ])
         resources.append(try JSONObject.resource("Condition", condition).parsed())
     }
@@ -186,7 +186,7 @@ struct Basket {
     private func elements(_ prefix: String) -> JSONObject {
         JSONObject([
             "meta": typed.meta, "identifier": identifier(prefix),
-            "encounter": chart.visit.map { JSONObject.reference($0.reference) },
+            "encounter": chart.time.encounter,
         ])
     }
 
@@ -251,6 +251,11 @@ struct Basket {
             html.paragraph(localized("Already saved: \(name)"), style: "site-notice")
         }
         let details = typed.within("note.")
+        if chart.visitTime.past != nil {
+            html.paragraph(
+                localized("These entries are dated \(Local.date(chart.time.text))."),
+                style: "site-notice")
+        }
         html.facts([
             (Field.sensitivity.label, Set(classes.map(Self.name)).sorted().joined(separator: ", ")),
             (localized("Type"), EntryForm.noteTypes.shown.label(of: details["type"])),
@@ -287,7 +292,7 @@ struct Basket {
             JSONObject.entry("POST", $0.resourceType ?? "", resource: $0)
         }
         for (prefix, order) in orders {
-            var request = try await order.request()
+            var request = try await order.request(at: chart.time)
             for (name, value) in elements(prefix).members { request[name] = value }
             entries.append(.creating("ServiceRequest", request))
         }
@@ -302,6 +307,7 @@ struct Basket {
         }
         for (_, prescription) in prescriptions { pages.append(try await prescription.save()) }
         guard let visit = chart.visit, handler.may(CareRoles.doctors) else {
+            if prescriptions.count > 1, let last = pages.last { return last + "/sheet" }
             return pages.count == 1 ? pages[0] : "/patients/\(chart.patient.id)"
         }
         try await update(visit.reference, closing: closingVisit)
@@ -325,11 +331,8 @@ struct Basket {
                     + added.map { JSONObject(["condition": JSONObject.reference($0.reference)]) })
         }
         if closing, mayClose {
-            change = change.adding([
-                "status": "finished",
-                "period": JSONObject(["end": LocalTime(ms: max(handler.nowMs, visit.startMs)).text]
-                ),
-            ])
+            let end = chart.time.ms < visit.startMs ? EntryTime(nowMs: visit.startMs) : chart.time
+            change = change.adding(["status": "finished", "period": JSONObject(["end": end.text])])
         }
         if !change.isEmptyJSON {
             try await handler.save([visit.changing(change)], FormValues([:]), as: handler.reader)

@@ -46,8 +46,8 @@ struct ConsultationPanel {
         else {
             throw NodeError(.conflict, "this is not one of this member's patients")
         }
-        var chart = try await Chart(handler, patient: patient.id)
-        if scope.type == "Encounter" { chart.visit = scope }
+        let chart = try await Chart(
+            handler, patient: patient.id, in: scope.type == "Encounter" ? scope : nil)
         self.chart = chart
         self.scope = scope
         draftName = ConsultationDraft.name(handler.caller.person, scope)
@@ -68,7 +68,7 @@ struct ConsultationPanel {
     }
 
     private func fields(for values: FormValues) -> [Field] {
-        [note] + EntryForm.noteDetails + options
+        chart.visitTime.asking(before: [note]) + EntryForm.noteDetails + options
             + kinds.flatMap { kind in
                 kind.prefixes.flatMap { row(kind, $0) + rareFields(kind, $0, values) }
             }
@@ -116,7 +116,7 @@ struct ConsultationPanel {
             author: handler.caller.person, patient: chart.patient.stored.row.record,
             visit: scope.stored.row.record, values: typed(in: values).values,
             writer: values["writer"])
-        if draft.values.keys.allSatisfy({ $0 == "form-key" }) {
+        if draft.values.keys.allSatisfy({ ["form-key", VisitTime.fieldName].contains($0) }) {
             try await discardDraft(knownTo: values)
         } else {
             try await handler.service.drafts.update(draftName) { stored in
@@ -198,6 +198,7 @@ struct ConsultationPanel {
         }
         var shown = draft.values.merging(FormValues(initial: fresh).values) { $1 }
         shown = shown.filter { !$0.key.hasSuffix(".stamp") }
+        if let answer = draft[VisitTime.fieldName] { shown[VisitTime.fieldName] = [answer] }
         shown["writer"] = [draft["writer"] ?? "\(Identifier.random())"]
         let form = Form(
             "", action: action + "?patient=\(chart.patient.id)", fields: all,
@@ -240,9 +241,8 @@ struct ConsultationPanel {
             html.element("button", [("type", "button"), attribute], label)
         }
         let rare: [HTML.Attribute] = [("class", "rare"), ("hidden", "")]
-        for field in [Field("writer", "", .hidden), Field("base", "", .hidden), note] {
-            write(field, &html)
-        }
+        let first = [Field("writer", "", .hidden), Field("base", "", .hidden), note]
+        for field in chart.visitTime.asking(before: first) { write(field, &html) }
         html.element("div", rare) { for field in EntryForm.noteDetails { write(field, &$0) } }
         for kind in kinds {
             for prefix in kind.prefixes {

@@ -103,7 +103,7 @@ extension Chart {
         JSONObject([
             "meta": values.meta, "status": "current", "docStatus": "final", "type": type,
             "subject": subject,
-            "date": try handler.past("time", values) ?? handler.now, "author": [author],
+            "date": try handler.past("time", values) ?? time.text, "author": [author],
             "description": values["title"],
             "content": [JSONObject(["attachment": attachment])],
             "context": JSONObject(["encounter": encounter.map { [$0] }]),

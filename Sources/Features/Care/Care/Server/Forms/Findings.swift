@@ -34,7 +34,7 @@ extension EntryForm {
                         "category": [JSONObject.hl7("condition-category", "problem-list-item")],
                         "code": code,
                         "onsetDateTime": try chart.day("onset", values),
-                        "recordedDate": chart.handler.now, "recorder": chart.author,
+                        "recordedDate": chart.time.text, "recorder": chart.author,
                         "note": JSONObject.texts(values["comment"]),
                     ])
             ]
@@ -207,7 +207,7 @@ extension Chart {
         let statement = JSONObject([
             "clinicalStatus": status("active"), "category": values.list("category"),
             "criticality": values["criticality"], "code": code, "patient": subject,
-            "encounter": encounter, "recordedDate": handler.now, "recorder": author,
+            "encounter": encounter, "recordedDate": time.text, "recorder": author,
             "reaction": reaction,
         ])
         // Any new statement supersedes an earlier "no known allergy".

@@ -280,7 +280,7 @@ extension Chart {
                     "requisition": requisition, "status": "active", "intent": "order",
                     "category": [JSONObject.coded(Systems.snomed, kind.rawValue, text: kind.label)],
                     "priority": values["urgent"] == nil ? "routine" : "urgent",
-                    "code": JSONObject.text(values["topic"]), "authoredOn": handler.now,
+                    "code": JSONObject.text(values["topic"]), "authoredOn": time.text,
                     "requester": author, "performer": performers,
                     "reasonCode": JSONObject.texts(values["question"]),
                     "supportingInfo": references.map { JSONObject.reference($0) },

@@ -24,7 +24,8 @@ extension EntryForm {
                 Field(
                     "product", localized("Product"),
                     hint: localized("The brand, or a vaccine that is not listed.")),
-                Field("given", localized("Given on"), .date, isRequired: true),
+                Field(
+                    "given", localized("Given on"), .date, isRequired: chart.visitTime.past == nil),
                 Field("number", localized("Dose number in the series"), .integer(1...99)),
                 Field("lot", localized("Lot number")),
                 Field("reported", localized("Given elsewhere"), .checkbox),
@@ -38,13 +39,15 @@ extension EntryForm {
             }
             let code: JSONObject =
                 known.map { .coded(Vaccine.cvx, $0.value, text: name) } ?? .text(name)
-            let day = try chart.day("given", values)
-            try await chart.checkDose(name, code: known?.value, on: day)
             let isOwn = values["reported"] == nil
+            guard let day = try chart.day("given", values) ?? (isOwn ? chart.time.day : nil) else {
+                throw FormError("given", localized("Fill in this field."))
+            }
+            try await chart.checkDose(name, code: known?.value, on: day)
             let immunization = JSONObject([
                 "status": "completed", "vaccineCode": code, "patient": chart.subject,
                 "encounter": isOwn ? chart.encounter : nil,
-                "occurrenceDateTime": day, "recorded": chart.handler.now,
+                "occurrenceDateTime": day, "recorded": chart.time.text,
                 "primarySource": isOwn, "lotNumber": values["lot"],
                 "performer": isOwn ? [JSONObject(["actor": chart.author])] : nil,
                 "protocolApplied": values["number"].map {

@@ -75,8 +75,8 @@ package struct BasketOrder {
     }
 
     /// The elements of its ServiceRequest.
-    package func request() async throws -> JSONObject {
+    package func request(at time: EntryTime) async throws -> JSONObject {
         try await handler.request(
-            choice, values, patient, performer, repeats.isEmpty ? nil : values["reason"])
+            choice, values, patient, performer, repeats.isEmpty ? nil : values["reason"], at: time)
     }
 }

@@ -17,11 +17,13 @@ extension OrderHandler {
         }
         let chart = "/patients/\(patient.row.fhirID)"
         guard call.head.method == .post else { return .redirect(chart + "?write=test") }
+        let visit = try await reader.visitTime(of: patient.row, nowMs: nowMs)
         let form = Form(
             localized("Order a test or image"), action: "/new-order/\(patient.row.fhirID)",
-            fields: fields(try Performers(node.people)),
+            fields: visit.asking(before: fields(try Performers(node.people))),
             button: localized("Order", context: "verb"), cancel: chart)
         return try await answer(form: form) { values in
+            let time = try visit.entryTime(values)
             let order = try await BasketOrder(values, for: patient.row, context)
             let banner = try await PatientBanner(patient, missing: [], reader)
             let warnings =
@@ -35,7 +37,7 @@ extension OrderHandler {
                     form: reasonForm(form, values, order), draft: isAsked ? values : nil,
                     errors: isAsked ? [FormError("reason", problem)] : [])
             }
-            let entry = JSONObject.creating("ServiceRequest", try await order.request())
+            let entry = JSONObject.creating("ServiceRequest", try await order.request(at: time))
             let written = try await save([entry], values)
             return .saved(next: written.first?.row.map { "/orders/\($0.fhirID)" } ?? "/orders")
         }
@@ -185,7 +187,7 @@ extension OrderHandler {
 
     func request(
         _ choice: Choice, _ values: FormValues, _ patient: VersionRow,
-        _ performer: (id: Identifier, name: String), _ reason: String?
+        _ performer: (id: Identifier, name: String), _ reason: String?, at time: EntryTime
     ) async throws -> JSONObject {
         let category = choice.department.category
         let organization = try await organization(performer)
@@ -194,7 +196,7 @@ extension OrderHandler {
             "category": [JSONObject.concept(Catalogue.snomed, category.code, category.display)],
             "priority": values["priority"], "code": choice.code,
             "subject": JSONObject.reference(patient.reference),
-            "encounter": try reader.openVisit(of: patient), "authoredOn": Instant.format(nowMs),
+            "encounter": time.encounter, "authoredOn": time.text,
             "requester": try await author(),
             "performer": [JSONObject.reference(organization, display: performer.name)],
             "reasonCode": values["indication"].map { [JSONObject(["text": $0])] },
