@@ -83,6 +83,7 @@ struct TestPerson: Sendable {
             bytes: [UInt8](buffer: try await response.body.collect(upTo: Self.replyBytesMax)))
         if reply.header("content-type")?.hasPrefix("text/html") == true {
             #expect(!reply.text.contains(TestPerson.markup), "\(target)")
+            #expect(reply.status >= 400 || reply.formsSayWhatTheySaw, "\(target)")
         }
         return reply
     }

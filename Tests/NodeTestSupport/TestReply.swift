@@ -27,6 +27,14 @@ struct TestReply: Sendable {
         try #require(TestReply.inputs(in: text).first { $0.0 == name }?.1, "\(name): \(text)")
     }
 
+    /// Whether every form that posts has the token of what its page saw.
+    var formsSayWhatTheySaw: Bool {
+        text.components(separatedBy: #" method="post""#).dropFirst().allSatisfy { rest in
+            let inputs = TestReply.inputs(in: rest.components(separatedBy: "</form>")[0])
+            return inputs.contains { $0.0 == "form-seen" && !$0.1.isEmpty }
+        }
+    }
+
     /// The names and values of the inputs that have both.
     static func inputs(in html: String) -> [(String, String)] {
         html.components(separatedBy: "<input").dropFirst().compactMap { rest in

@@ -24,6 +24,7 @@ extension RouteHandler {
         let takesFile = form.fields.contains { if case .file = $0.kind { true } else { false } }
         let values = try await FormValues(call, takesFile: takesFile).withASCIIDigits(
             in: form.fields)
+        try await requirePageSeen(fields: form.fields)
         let errors = values.errors(in: form.fields)
         guard errors.isEmpty else {
             return await page(form: form, draft: values, errors: errors)
@@ -46,19 +47,30 @@ extension RouteHandler {
         }
     }
 
-    /// Writes the entries of a transaction bundle as the caller, once per form instance.
+    /// Writes the entries of a transaction bundle as the caller, once per form instance, and only
+    /// over versions that the form's user has seen.
     ///
-    /// - Parameter reader: the caller's, if it is not the usual one.
+    /// - Parameters:
+    ///   - values: empty for a write that follows the form's own, and must not send it back.
+    ///   - reader: the caller's, if it is not the usual one.
     @discardableResult
     package func save(
         _ entries: [JSONObject], _ values: FormValues, as reader: RecordReader? = nil
     ) async throws -> [WriteOutcome] {
+        if !values.values.isEmpty { try await requireSeen(entries: entries, values, as: reader) }
         let bundle = JSONObject.transaction(entries)
         do {
             let request = WriteRequest(
                 caller: try caller, idempotencyKey: values.idempotencyKey, base: call.serverBase,
                 reader: try reader ?? self.reader)
-            return try await BundleProcessor(records, request).process(bundle.bytes).written
+            let written = try await BundleProcessor(records, request).process(bundle.bytes).written
+            let changed = written.filter { $0.effect != .unchanged }
+            FormRequest.current?.add(versions: changed.compactMap(\.row))
+            return written
+        } catch let error as NodeError where error.code == .preconditionFailed {
+            // Somebody wrote after the check above.
+            try await requireSeen(entries: entries, values, as: reader)
+            throw error
         } catch let error as NodeError
             where error.code == .unprocessable && error.message.contains("Idempotency-Key")
         {
@@ -115,14 +127,17 @@ extension Endpoint {
                 documentation: .page(summary, problems: [404, 409, 410, 422]), handler: handler),
             post(
                 pattern, name: name + "Submit", permission: permission, traits: traits,
-                summary: summary, handler: handler),
+                summary: summary, hasPage: true, handler: handler),
         ]
     }
 
     /// The route to which a form or a button is posted.
+    ///
+    /// - Parameter hasPage: whether the handler also answers GET, with the form.
     package static func post(
         _ pattern: String, name: String, permission: Permissions.Rule,
-        traits: Traits = [.onRecords], summary: String, handler: @escaping Handler
+        traits: Traits = [.onRecords], summary: String, hasPage: Bool = false,
+        handler: @escaping Handler
     ) -> Endpoint {
         Endpoint(
             .post, pattern, name: name, permission: permission, traits: traits.union(.page),
@@ -130,6 +145,7 @@ extension Endpoint {
                 summary: summary, body: [(FormValues.mediaType, APISchema.any)],
                 bodyIsRequired: false,
                 answers: [(200, [("text/html", APISchema.string)]), (204, [])],
-                problems: [404, 409, 410, 412, 413, 415, 422, 503], form: .page), handler: handler)
+                problems: [404, 409, 410, 412, 413, 415, 422, 503], form: .page),
+            handler: { try await $0.answerPosted(by: handler, hasPage: hasPage) })
     }
 }

@@ -24,7 +24,9 @@ extension Handlers {
         try await PageLanguage(call.head, traits: call.endpoint.traits, caller: call.caller)
             .respond {
                 try await Local.$zone.withValue(profile?.zone(for: call.head)) {
-                    try await answer(call)
+                    try await FormRequest.$current.withValue(FormRequest(call, records)) {
+                        try await answer(call)
+                    }
                 }
             }
     }

@@ -27,7 +27,8 @@ const base64url = (file) => new Promise((resolve, reject) => {
   reader.readAsDataURL(file);
 });
 
-async function body(form) {
+/** Values that go elsewhere than the form's action, as a draft does, apply to no version. */
+async function body(form, action) {
   const pairs = new URLSearchParams();
   for (const input of form.querySelectorAll("[name]")) {
     const { name, type, value } = input;
@@ -42,13 +43,24 @@ async function body(form) {
       pairs.append(name, type === "datetime-local" && value ? withOffset(value) : value);
     }
   }
+  if (action !== form.getAttribute("action")) pairs.delete("form-seen");
   return pairs;
+}
+
+/** Shows what has changed inside the form, which from then on applies to the new version. */
+function showConflict(page, form) {
+  const notice = page.getElementById("changed");
+  form.elements["form-seen"].value = page.querySelector("[name=form-seen]").value;
+  form.querySelector(":scope > .alert")?.remove();
+  form.prepend(notice);
+  notice.focus();
 }
 
 /** Shows the page that came back. Chosen files stay chosen. */
 function replacePage(text, form) {
   const page = new DOMParser().parseFromString(text, "text/html");
   const side = form.closest(".side")?.id;
+  if (page.body.dataset.page === "conflict" && (side || form.matches(".form"))) return showConflict(page, form);
   const [main, next] = [document, page].map((one) => one.getElementById(side ?? "main"));
   if (!next) throw new Error(page.getElementById("main").textContent);
   for (const name of ["lang", "dir"]) main[name] = page.documentElement[name];
@@ -76,7 +88,7 @@ function go(place) {
 
 /** Posts a form's values. */
 export const send = async (form, action = form.getAttribute("action")) =>
-  fetch(action, { method: "POST", headers: { "x-cairn-guard": guard }, body: await body(form) }).catch(() => {
+  fetch(action, { method: "POST", headers: { "x-cairn-guard": guard }, body: await body(form, action) }).catch(() => {
     throw new Error(localized("The node is not responding. Check the connection, then try again."));
   });
 

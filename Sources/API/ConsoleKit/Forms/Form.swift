@@ -22,6 +22,9 @@ import Localization
 /// The closure runs only for a POST whose values are valid for their fields. Invalid values, or a
 /// `FormError`, show the form again with what was typed. In the browser, `forms.js` submits the
 /// form with the session's CSRF token.
+///
+/// A form applies only to what its page showed. If that has changed, it comes back with the
+/// difference and the typing: see `requireSeen`.
 package struct Form {
     package var title: String
     /// The path to which it is posted.
@@ -57,8 +60,12 @@ package struct Form {
         _ html: inout HTML, draft: FormValues?, errors: [FormError],
         layout: (inout HTML, @escaping (Field, inout HTML) -> Void) -> Void
     ) {
-        let values = draft ?? FormValues(initial: fields)
-        html.form(action, style: "form", key: draft?[FormValues.keyName]) { html in
+        let present = draft ?? FormValues(initial: fields)
+        let returned = FormRequest.current?.returned(self, showing: present)
+        let values = returned?.values ?? present
+        let key = values[FormValues.keyName]
+        html.form(action, style: "form", key: key, fields: fields, hasDraft: draft != nil) { html in
+            returned?.conflict.write(&html)
             if !errors.isEmpty { summary(&html, errors) }
             layout(&html) { field, html in
                 field.write(&html, values, error: errors.first { $0.field == field.name }?.message)
@@ -96,8 +103,12 @@ extension HTML {
     }
 
     /// A button that posts again what a form has posted.
-    mutating func postButton(_ label: String, action: String, repeating posted: FormValues) {
-        form(action, style: "inline", key: nil) { html in
+    ///
+    /// - Parameter keepsKey: whether it is the same form instance, which is saved only once.
+    mutating func postButton(
+        _ label: String, action: String, repeating posted: FormValues, keepsKey: Bool = false
+    ) {
+        form(action, style: "inline", key: keepsKey ? posted[FormValues.keyName] : nil) { html in
             for name in posted.values.keys.sorted() where name != FormValues.keyName {
                 for value in posted.list(name) { html.hidden(name, value) }
             }
@@ -110,8 +121,10 @@ extension HTML {
     }
 
     fileprivate mutating func form(
-        _ action: String, style: String, key: String?, _ content: (inout HTML) -> Void
+        _ action: String, style: String, key: String?, fields: [Field] = [], hasDraft: Bool = false,
+        _ content: (inout HTML) -> Void
     ) {
+        let seen = FormRequest.current?.token(for: action, fields: fields, hasDraft: hasDraft)
         var random = SystemRandomNumberGenerator()
         let attributes: [Attribute] = [
             ("class", style), ("method", "post"), ("action", action), ("data-form", ""),
@@ -119,6 +132,7 @@ extension HTML {
         ]
         element("form", attributes) { html in
             html.hidden(FormValues.keyName, key ?? "\(Identifier(using: &random))")
+            html.hidden(Seen.fieldName, seen ?? "")
             content(&html)
         }
         script("forms.js")

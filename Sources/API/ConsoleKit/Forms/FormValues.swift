@@ -38,8 +38,11 @@ package struct FormValues: Sendable {
 
     /// Reads the body of a POST, without validating it.
     package init(_ call: Call, takesFile: Bool = false) async throws {
-        let type = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
-        guard !call.body.isAnnounced || type == Self.mediaType else {
+        if let known = FormRequest.current?.values {
+            values = known.values
+            return
+        }
+        guard !call.body.isAnnounced || Self.isForm(call) else {
             throw NodeError(
                 .unsupportedMediaType, "a form requires a form-encoded body",
                 hint: "send Content-Type: \(Self.mediaType)")
@@ -55,6 +58,18 @@ package struct FormValues: Sendable {
             let value = Self.trimmed(value)
             if !value.isEmpty { values[name, default: []].append(value) }
         }
+        let token = values.removeValue(forKey: Seen.fieldName)?.first
+        let seen = try token.map { try Seen(token: $0) }
+        FormRequest.current?.receive(self, seen: seen)
+    }
+
+    /// Whether a request has a form of a size that every route takes.
+    static func isText(_ call: Call) -> Bool {
+        isForm(call) && (call.body.announcedBytes ?? Int.max) <= textBytesMax
+    }
+
+    private static func isForm(_ call: Call) -> Bool {
+        call.header(.contentType).flatMap { MediaRange.list($0).first }?.type == mediaType
     }
 
     private static func pairs(_ text: String) -> [(name: String, value: String)]? {
@@ -63,7 +78,7 @@ package struct FormValues: Sendable {
         return try? parts.flatMap { try QueryString.pairs(String($0)) }
     }
 
-    private static func trimmed(_ text: String) -> String {
+    static func trimmed(_ text: String) -> String {
         var text = text.drop(while: \.isWhitespace)
         while text.last?.isWhitespace == true { text.removeLast() }
         return String(decoding: text.utf8.filter { $0 != 0x0d }, as: UTF8.self)

@@ -150,7 +150,11 @@ extension IdentityHandler {
         }
         let id = call.argument(0)
         let other = call.argument(1)
-        try await LinkEditor(reader: try reader).perform(action, id, other)
+        let reader = try reader
+        let first = try await reader.read(type: "Patient", id: id)
+        let second = try await reader.read(type: "Patient", id: other)
+        try await requireSeen([first.row, second.row], values)
+        try await LinkEditor(reader: reader).perform(action, id, other)
         return Response.saved(
             next: values["next"] == "queue" ? "/identity" : "/identity/\(id)/\(other)")
     }
