@@ -184,9 +184,12 @@ extension Clinic {
             let moving = try await clerk.get(move).passingOn(clinic.at("10:40"))
             let cancelling = try await clerk.get(cancel).passingOn(["reason": "Called"])
             try await clinic.doctor.save(move, clinic.at("10:00"))
-            #expect(try await clerk.post(move, form: moving).shows("10:00"))
-            try await clerk.confirm(move, moving, "Dr. Osei has just changed")
-            try await clerk.confirm(cancel, cancelling, "has just changed")
+            let asked = try await clerk.post(move, form: moving)
+            #expect(asked.status == 409 && asked.shows("changed by Dr. Osei", "10:00", "T10:40"))
+            try await clerk.save(move, asked.passingOn(clinic.at("10:40")))
+            let again = try await clerk.post(cancel, form: cancelling)
+            #expect(again.status == 409 && again.shows("10:40", "Called") && !again.shows("Rash"))
+            try await clerk.save(cancel, again.passingOn(["reason": "Called"]))
             #expect(try await clinic.doctor.id(of: "Appointment?status=cancelled") == id)
         }
     }

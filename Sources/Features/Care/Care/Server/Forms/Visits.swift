@@ -29,7 +29,7 @@ extension EntryForm {
     static let move = EntryForm(
         name: "move", label: translatable("Move appointment"),
         title: translatable("Move appointment"), roles: CareRoles.reception,
-        query: ["appointment", "slot", "version"], isDeskWork: true,
+        query: ["appointment", "slot"], isDeskWork: true,
         fields: { chart in
             let fields = try await chart.slotFields()
             guard let booked = try await chart.bookedAppointment() else { return fields }
@@ -38,8 +38,7 @@ extension EntryForm {
                 patient.writeChangeNotice(&html)
                 html.buttonRow(localized("Choose a free slot"), "/care/schedule?move=\(booked.id)")
             }
-            let seen = try chart.handler.parameters.value("version")
-            return fields + [.version(of: booked, seen: seen)]
+            return fields
         },
         entries: { try await [$0.move($1)] })
 
@@ -224,7 +223,6 @@ extension Chart {
         guard let booked = try await bookedAppointment() else {
             throw FormError(nil, localized("This appointment is no longer open."))
         }
-        confirm(await handler.changeWarnings(of: booked, values))
         let (start, minutes) = try await slot(values, moving: booked)
         let former = try handler.staff.person(booked.clinician)
         let others = try booked.json.items("participant").filter {

@@ -9,8 +9,8 @@ struct CalendarPage: CareHandler {
         let day: LocalTime
         /// Whose week it shows; `nil` for a day of all clinicians.
         let person: Identifier?
-        /// The appointment for which a free slot is chosen, and its version when that began.
-        let move: (record: CareRecord, version: UInt32)?
+        /// The appointment for which a free slot is chosen.
+        let move: CareRecord?
         /// Whether a week has all its days, however full they are.
         var isWhole: Bool
 
@@ -18,7 +18,7 @@ struct CalendarPage: CareHandler {
         var kept: [(name: String, value: String)] {
             let whole: [(name: String, value: String)] = isWhole ? [("whole", "1")] : []
             guard let move else { return whole }
-            return [("move", move.record.id), ("version", "\(move.version)")] + whole
+            return [("move", move.id)] + whole
         }
 
         /// The days of its week, from Monday.
@@ -28,10 +28,7 @@ struct CalendarPage: CareHandler {
         }
 
         var moveForm: String? {
-            move.map {
-                EntryForm.move.path($0.record.patientID ?? "")
-                    + "?appointment=\($0.record.id)&version=\($0.version)"
-            }
+            move.map { EntryForm.move.path($0.patientID ?? "") + "?appointment=\($0.id)" }
         }
 
         func path(_ day: String, week person: Identifier?) -> String {
@@ -64,7 +61,7 @@ struct CalendarPage: CareHandler {
             title = localized("The week of \(name)")
         }
         var top: PageSection?
-        if let record = view.move?.record, let form = view.moveForm {
+        if let record = view.move, let form = view.moveForm {
             let name = try await care.patientName(record)
             top = { html in
                 html.paragraph(localized("Choose a free slot for \(name)."), style: "lead")
@@ -99,16 +96,15 @@ struct CalendarPage: CareHandler {
     /// A move without a day begins at the week of the appointment's clinician.
     private func requestedView(today: String) async throws -> View {
         let parameters = try parameters
-        try parameters.requireOnly(["day", "week", "whole", "move", "version"])
+        try parameters.requireOnly(["day", "week", "whole", "move"])
         var day = parameters.value("day") ?? ""
         var person = parameters.value("week").flatMap { Identifier(hex: $0) }
-        var move: (record: CareRecord, version: UInt32)?
+        var move: CareRecord?
         if let id = parameters.value("move") {
             guard let record = try await care.resolve("Appointment/\(id)"),
                 StatusChange.appointment.applies(to: record), record.patientID != nil
             else { throw StatusChange.notOpen }
-            let seen = parameters.value("version").flatMap { UInt32($0) }
-            move = (record, seen ?? record.stored.row.version)
+            move = record
             if day.isEmpty {
                 day = max(today, record.bookedStart.map(zone.local)?.day ?? today)
                 person = try person ?? care.staff.person(record.clinician)
@@ -260,7 +256,7 @@ struct CalendarPage: CareHandler {
         let detail = line(
             localized("\(slot.minutes) min"), record.json["description"]?.filled,
             record.meetingLink.map { _ in localized("Remote") })
-        let isMoving = record.id == view.move?.record.id
+        let isMoving = record.id == view.move?.id
         return { html in
             html.element("li", isMoving ? [("aria-current", "true")] : []) { html in
                 html.element("div") { html in
