@@ -18,11 +18,29 @@ import Testing
             try await stage.questionsComeOneAtATime()
             try await stage.whatCannotBeHonouredIsRefused()
             try await stage.aLongListOfFormsHasPages()
+            try await stage.answersTakeTheTimeOfAPaperVisit()
         }
     }
 }
 
 extension FormStage {
+    fileprivate func answersTakeTheTimeOfAPaperVisit() async throws {
+        let start = "2024-05-01T08:00:00+14:00"
+        try await hospital.put("Patient", "paper")
+        try await doctor.save(
+            "/care/patients/paper/visit",
+            ["class": "AMB", "clinician": "\(doctor.id)", "time": start])
+        try await store("weighing", measure("weight", "29463-7", "kg"))
+        let path = "/care/patients/paper/questionnaires/weighing"
+        #expect(try await doctor.get(path).shows("Today, outside that visit"))
+        try await doctor.save(
+            path, ["version": "1", "source": "staff", "q-weight": "70"])
+        let response = try await doctor.find("QuestionnaireResponse?patient=paper").first
+        #expect(response?.at("authored") == start && response?.at("encounter.reference") != nil)
+        let weight = try await doctor.find("Observation?patient=paper&code=29463-7").first
+        #expect(weight?.at("effectiveDateTime") == start)
+    }
+
     fileprivate func aLongListOfFormsHasPages() async throws {
         for number in 10..<61 { try await store("z\(number)", #"{"linkId":"a","type":"string"}"#) }
         let path = "/care/patients/ada/questionnaires"
