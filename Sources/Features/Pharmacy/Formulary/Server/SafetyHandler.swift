@@ -113,6 +113,45 @@ package struct SafetyHandler: RouteHandler {
             SafetyCheck(nil, check.profile, services).review(), of: patient)
     }
 
+    /// Checks some of the current medicines as if the others were stopped: each as a prescription,
+    /// and each pair once. The first record of an alert is the medicine that it is about.
+    package func safetyCheck(together medicines: Set<Identifier>, for patient: StoredVersion)
+        async throws -> SafetyReport
+    {
+        var check = try await check(patient)
+        let kept = check.profile.medicines.filter { medicines.contains($0.order ?? $0.record) }
+        try await check.read(for: kept.map(\.item))
+        var profile = check.profile
+        let sinceMs = profile.nowMs - SafetyCheck.toleranceMs
+        let taken = profile.medicines + profile.finished.filter { $0.endMs > sinceMs }.map(\.entry)
+        profile.finished = []
+        profile.sought = []
+        profile.stopped.removeAll { $0.reason.hasPrefix("Changed: ") }
+        var all = SafetyReport(recognised: false, checkedAs: [], source: try formulary().label)
+        for (place, entry) in kept.enumerated() {
+            let own = entry.order ?? entry.record
+            let older = kept[(place + 1)...].filter { ($0.order ?? $0.record) != own }
+            profile.medicines = older
+            // The rest still count for what she is used to.
+            profile.renewed = taken.filter { other in
+                other.record != entry.record && !older.contains { $0.record == other.record }
+            }
+            let report = try SafetyCheck(entry.item, profile, services).report(medicine: entry.item)
+            for var alert in report.alerts {
+                alert.records.insert(own, at: 0)
+                all.alerts.append(alert)
+            }
+            for gap in report.notChecked { all.skip(gap) }
+            all.recognised = all.recognised || report.recognised
+            all.checkedAs = Set(all.checkedAs + report.checkedAs).sorted()
+        }
+        all.alerts.sort { $0.severity.rank < $1.severity.rank }
+        if services[FormularyStore.self].decisionSupport != nil {
+            all.skip("The site's decision support service was not asked.")
+        }
+        return try notingRestrictions(all, of: patient)
+    }
+
     /// Checks what can be checked by somebody who may not read the patient's records.
     package func safetyCheck(withoutRecords medicine: ProposedMedicine, born: String?) throws
         -> SafetyReport

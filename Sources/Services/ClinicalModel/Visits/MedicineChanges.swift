@@ -1,0 +1,201 @@
+import AccessPolicy
+import Contracts
+import FHIR
+package import LedgerCore
+import Localization
+import NodeSupport
+import RecordStore
+
+/// What became of each of a patient's medicines in a visit.
+package struct MedicineChanges {
+    /// In the order in which they are told.
+    private enum Outcome: CaseIterable {
+        case started, changed, held, continued, stopped, later
+
+        var title: String {
+            switch self {
+            case .started: localized("Medicines started")
+            case .changed: localized("Medicines changed")
+            case .held: localized("Medicines on hold")
+            case .continued: localized("Medicines continued")
+            case .stopped: localized("Medicines stopped")
+            case .later: localized("Medicines started since")
+            }
+        }
+    }
+
+    private typealias Ending = (atMs: Int64, reason: String?)
+
+    /// Begins the reason of a stop that a successor follows.
+    private static let changePrefix = "Changed: "
+
+    private let scope: VisitScope
+    private let stopping: [Identifier: String]
+    private let entries: [MedicationEntry]
+    /// By the reference of another member's medicine, the report that it was stopped.
+    private let reports: [String: MedicationEntry]
+
+    /// - Parameters:
+    ///   - list: with the past.
+    ///   - stopping: the reasons for the stops that are about to be saved, by record.
+    package init(_ list: MedicationList, in scope: VisitScope, stopping: [Identifier: String]) {
+        let all = list.current + list.past.filter { $0.state != .prohibited }
+        let listed = Set(all.map(\.stored.row.reference))
+        var reports = [String: MedicationEntry]()
+        var entries = [MedicationEntry]()
+        for entry in all {
+            if entry.json["status"]?.string == "stopped",
+                let source = entry.json.references("derivedFrom").first?.literal,
+                listed.contains(source)
+            {
+                reports[source] = entry
+            } else {
+                entries.append(entry)
+            }
+        }
+        self.scope = scope
+        self.stopping = stopping
+        self.entries = entries
+        self.reports = reports
+    }
+
+    /// Every current medicine and every one that ended in the visit is in exactly one of them. A
+    /// medicine's earlier prescriptions are part of its line.
+    package func sections() async throws -> [SummarySection] {
+        let concerned = entries.filter {
+            $0.state.isCurrent || (ending(of: $0)?.atMs ?? .max) >= scope.openedMs
+        }
+        let ended = concerned.filter {
+            !$0.state.isCurrent && (ending(of: $0)?.atMs ?? .max) <= scope.closedMs
+        }
+        let chains = try concerned.map { (entry: $0, former: try former(of: $0, among: ended)) }
+        let replaced = Set(chains.flatMap(\.former).map(\.stored.row.record))
+        var lines = [Outcome: [SummaryLine]]()
+        for (entry, former) in chains where !replaced.contains(entry.stored.row.record) {
+            guard let (outcome, line) = try await tell(entry, after: former) else { continue }
+            lines[outcome, default: []].append(line)
+        }
+        return Outcome.allCases.map { SummarySection($0.title, lines[$0] ?? []) }
+    }
+
+    private func tell(_ entry: MedicationEntry, after former: [MedicationEntry]) async throws
+        -> (Outcome, SummaryLine)?
+    {
+        let first = former.last ?? entry
+        var mentioned = former.map(\.stored)
+        mentioned += [entry.substitute?.stored, reports[entry.stored.row.reference]?.stored]
+            .compactMap(\.self)
+        func line(_ details: [String?]) -> SummaryLine {
+            SummaryLine(entry.stored, entry.title, details, mentioning: mentioned)
+        }
+        let isNamed = scope.isNamed(by: first.json)
+        let sinceMs = try recordedMs(first)
+        guard isNamed || sinceMs <= scope.closedMs else {
+            return entry.state.isCurrent ? (.later, line([entry.detail])) : nil
+        }
+        // A home medicine that is recorded in a visit was taken before it.
+        let isNew =
+            first.stored.row.type == "MedicationRequest"
+            && (isNamed || sinceMs >= scope.openedMs)
+        if let end = ending(of: entry), end.atMs <= scope.closedMs {
+            let origin = isNew ? localized("started in this visit") : nil
+            let cause =
+                end.reason.map { localized("Reason: \($0)") } ?? entry.caveat.map(translated)
+            let day = end.reason == nil ? nil : Local.day(end.atMs)
+            return (.stopped, line([entry.directions, origin, day, cause]))
+        }
+        let before = isNew ? first : try await atOpening(first)
+        let changes = former.reversed().compactMap { ending(of: $0)?.reason }
+            .filter { $0.hasPrefix(Self.changePrefix) }
+            .map { String($0.dropFirst(Self.changePrefix.count)) }
+        let differs =
+            before.name != entry.name
+            || DosageText.shown(before.json) != DosageText.shown(entry.json)
+        let isChanged = !isNew && (differs || !changes.isEmpty)
+        var details = [entry.detail]
+        var reasons = [String]()
+        if isChanged {
+            let words = Local.joined([before.title, before.directions].compactMap(\.self))
+            details.append(localized("Before: \(words)"))
+            mentioned.append(before.stored)
+            reasons = changes
+        }
+        let isHeld = entry.state == .onHold
+        if isHeld, let reason = entry.json["statusReason"]?.concept { reasons.append(reason) }
+        for reason in reasons { details.append(localized("Reason: \(reason)")) }
+        let outcome: Outcome = isHeld ? .held : isNew ? .started : isChanged ? .changed : .continued
+        return (outcome, line(details))
+    }
+
+    /// When and why it ended; `nil` if it goes on.
+    private func ending(of entry: MedicationEntry) -> Ending? {
+        let nowMs = Int64(clamping: scope.reader.records.clock())
+        if let reason = stopping[entry.stored.row.record] { return (nowMs, reason) }
+        let writtenMs = entry.stored.sidecar.lastUpdatedMs
+        if entry.stored.sidecar.origin != nil,
+            let report = reports[entry.stored.row.reference]?.json ?? entry.reportedStop
+        {
+            return (Self.ms(report["dateAsserted"]) ?? writtenMs, report["statusReason"]?.concept)
+        }
+        guard !entry.state.isCurrent else { return nil }
+        let reason = entry.json["statusReason"]?.concept
+        let note = entry.json.items("note").last { $0["text"]?.string == "Stopped" }
+        if let atMs = Self.ms(note?["time"]) { return (atMs, reason) }
+        guard entry.json["status"]?.string != "active" else {
+            return (entry.endMs ?? writtenMs, nil)
+        }
+        // One that arrived already stopped has only its own dates, or those of its visit.
+        let isOfVisit = scope.isNamed(by: entry.json)
+        let ownMs = entry.startMs ?? .min
+        let arrivedMs = isOfVisit ? min(max(ownMs, scope.openedMs), scope.closedMs) : ownMs
+        let latestMs = entry.stored.row.version > 1 ? writtenMs : arrivedMs
+        return (entry.endMs.map { min($0, writtenMs) } ?? latestMs, reason)
+    }
+
+    /// The entries that one has replaced in the visit, the newest first.
+    private func former(of entry: MedicationEntry, among ended: [MedicationEntry]) throws
+        -> [MedicationEntry]
+    {
+        let rest = ended.filter { $0.stored.row != entry.stored.row }
+        guard let prior = try rest.first(where: { try replaces(entry, $0) }) else { return [] }
+        return try [prior] + former(of: prior, among: rest)
+    }
+
+    /// A statement cannot name the one that it changes, but was saved together with its stop.
+    private func replaces(_ entry: MedicationEntry, _ other: MedicationEntry) throws -> Bool {
+        let row = entry.stored.row
+        guard row.type == "MedicationStatement" else {
+            return entry.json.reference("priorPrescription")?.literal == other.stored.row.reference
+        }
+        let index = scope.reader.records.index
+        guard other.json["statusReason"]?.concept?.hasPrefix(Self.changePrefix) == true,
+            let stop = try index.transaction(of: other.stored.row),
+            let first = try index.version(record: row.record, 1)
+        else { return false }
+        return try other.stored.row.type == row.type && index.transaction(of: first) == stop
+    }
+
+    /// When it was prescribed, or else begun or written down.
+    private func recordedMs(_ entry: MedicationEntry) throws -> Int64 {
+        if let ms = Self.ms(entry.json["authoredOn"]) ?? entry.startMs { return ms }
+        let row = entry.stored.row
+        return try (scope.reader.records.index.version(record: row.record, 1) ?? row).lastUpdatedMs
+    }
+
+    /// The version with which the visit began, since other programs change a dose in place.
+    private func atOpening(_ entry: MedicationEntry) async throws -> MedicationEntry {
+        let history = try scope.reader.records.index.history(record: entry.stored.row.record)
+        let writtenMs = entry.stored.row.lastUpdatedMs
+        guard writtenMs >= scope.openedMs, writtenMs <= scope.closedMs,
+            let row = history.first(where: { $0.lastUpdatedMs < scope.openedMs && !$0.deleted }),
+            let stored = try await scope.reader.readable([row]).versions.first,
+            stored.sidecar.patient == entry.stored.sidecar.patient,
+            stored.sidecar.sensitivity == entry.stored.sidecar.sensitivity
+        else { return entry }
+        return try MedicationEntry(stored, nowMs: scope.openedMs)
+    }
+
+    private static func ms(_ time: JSONView?) -> Int64? {
+        time?.string.flatMap(FHIRTime.range)?.lowMs
+    }
+}
