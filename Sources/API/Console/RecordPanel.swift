@@ -36,6 +36,7 @@ extension ConsoleHandler {
         let shown = try JSONDocument(parsing: try await reader.forPeople().opened(row).served())
         let members = try MemberNames(node)
         let sections = try await handlers.content(.record(stored, patient: call.argument(0)), call)
+        let dosage = try await directions(of: row, document.root)
         let panel = RecordPanel(
             title: translatedTerm(Reading(resource: shown.root).namedTitle), record: row.record,
             author: author,
@@ -50,13 +51,25 @@ extension ConsoleHandler {
                     deleted: $0.row.deleted, height: $0.place.isPending ? nil : $0.place.height)
             },
             files: RecordFiles.attachments(document.root).map { RecordPanel.File($0) },
-            dosage: Language.current == .english ? nil : DosageText.shown(document.root),
+            dosage: dosage,
             terms: CodeNames.all(in: document.root))
         // The resource keeps its exact bytes, which Codable cannot carry.
         let answer = try JSONDocument(parsing: Response.jsonBytes(panel)).root.setting([
             "resource": document.root
         ])
         return Response.guarded(Response.json(answer.bytes, isFHIR: false))
+    }
+
+    /// A medicine's directions as its patient's list gives them.
+    private func directions(of row: VersionRow, _ resource: JSONView) async throws -> String? {
+        let whole = DosageText.shown(resource)
+        guard MedicationList.types.contains(row.type), Regimen(resource).hasPhases else {
+            return Language.current == .english ? nil : whole
+        }
+        // Which step applies depends on its dispenses.
+        let patient = try await patientRow()
+        let list = try await MedicationList(of: patient.record, in: reader)
+        return list.current.first { $0.stored.row.record == row.record }?.dosage ?? whole
     }
 
     /// GET /patients/{id}/records/{type}/{rid}/proof: with its content, for the browser to check.
@@ -112,7 +125,7 @@ struct RecordPanel: Codable {
     let block: Digest?
     let versions: [Version]
     let files: [File]
-    /// A medicine's directions, for a reader of another language than English.
+    /// A medicine's directions, if it has phases or the reader's language is not English.
     let dosage: String?
     /// Words for the resource's codes: by "system|code", or by the code alone for a status.
     let terms: [String: String]

@@ -112,7 +112,14 @@ package struct Reading {
         let past = periods.compactMap { $0?["end"]?.string }.filter {
             (FHIRTime.range($0)?.highMs ?? .max) < nowMs
         }
-        guard past.count == periods.count, let last = past.max() else { return nil }
+        guard past.count == periods.count, var last = past.max() else { return nil }
+        // Its repeats may outlast its dates.
+        if let endMs = MedicationCourse(resource).endMs(after: []),
+            let statedMs = FHIRTime.range(last)?.highMs, endMs > statedMs
+        {
+            guard endMs < nowMs else { return nil }
+            last = FHIRTime.date(endMs)
+        }
         // A medicine that was dispensed late is still being taken.
         let verb =
             resource.resourceType == "MedicationRequest" ? "prescribed course ended" : "ended"

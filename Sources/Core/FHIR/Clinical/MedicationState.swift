@@ -83,11 +83,13 @@ package struct MedicationCourse {
     }
 
     /// The course runs from its first dispense, and again from one that comes after its end. An end
-    /// without a start is a date to stop, and does not move.
+    /// without a start is a date to stop, and does not move. Nor does that of a long-term medicine.
     package func endMs(after dispenses: [Int64]) -> Int64? {
         guard var end = endMs else { return nil }
         let bounds = steps.compactMap { $0["timing"]?["repeat"]?.period("boundsPeriod") }
-        guard let start = startMs, bounds.allSatisfy({ $0.start != nil }) else { return end }
+        guard let start = startMs, bounds.allSatisfy({ $0.start != nil }),
+            resource["courseOfTherapyType"]?.hasCode(["continuous"]) != true
+        else { return end }
         let lengthMs = end - start
         for (place, atMs) in dispenses.enumerated()
         where place == 0 || atMs > end {
@@ -96,27 +98,64 @@ package struct MedicationCourse {
         return end
     }
 
-    /// `nil` unless every step has an end. Steps without dates are taken to follow each other.
+    /// `nil` unless every step has an end. Steps without dates are taken to follow each other,
+    /// unless they have the same `sequence`. A long-term medicine ends only on a stated date.
     var endMs: Int64? {
         if let end = resource.period("effectivePeriod")?.endMs { return end }
         let supply = resource["dispenseRequest"]
         let supplies = 1 + (supply?["numberOfRepeatsAllowed"]?.double ?? 0)
         let first = [resource.clinicalDate?.start, supply?.period("validityPeriod")?.start]
             .compactMap { $0.flatMap(FHIRTime.range)?.highMs }.max()
+        let kind = resource["courseOfTherapyType"]
+        let dayMs = Double(Duration.days(1).signedMs)
+        // Up to 0.8.0 the form stored the length of one supply as the bounds, and in the text.
+        func repeatsMs(of step: JSONView, _ bounds: PeriodView) -> Int64 {
+            guard kind == nil, steps.count == 1, supplies > 1, bounds.start?.contains("T") == true,
+                let start = bounds.startMs, let end = bounds.endMs
+            else { return 0 }
+            let days = Duration.milliseconds(end - start).wholeDays
+            guard days > 0, step["text"]?.string?.contains("for \(days) day") == true else {
+                return 0
+            }
+            // If one supply has too few tablets for those days, the repeats make them up first.
+            var share = 1.0
+            let rule = step["timing"]?["repeat"]
+            if let quantity = supply?.quantity("quantity"), let tablets = quantity.value,
+                ["tablets", "capsules"].contains(quantity.unitText ?? ""),
+                let period = rule?["period"]?.double, let frequency = rule?["frequency"]?.double,
+                let unit = Self.units[rule?["periodUnit"]?.string ?? ""]
+            {
+                let dose = step["doseAndRate"]?.first?.quantity("doseQuantity")
+                let each = ["tablet", "capsule"].contains(dose?.unit ?? "") ? dose?.value : nil
+                let daily = (each ?? 1) * frequency / (period * unit)
+                share = min(1, tablets / (daily * Double(days)))
+            }
+            let more = Double(days) * (share * supplies - 1)
+            return more > 0 ? Int64(min(more, Self.daysMax).rounded() * dayMs) : 0
+        }
+        let ordered = steps.sorted {
+            ($0["sequence"]?.integer ?? 0) < ($1["sequence"]?.integer ?? 0)
+        }
         var ends = [Int64]()
-        for step in steps {
+        var phaseStart = first
+        for (place, step) in ordered.enumerated() {
+            let sequence = step["sequence"]?.integer
+            if place > 0, sequence == nil || sequence != ordered[place - 1]["sequence"]?.integer {
+                phaseStart = ends.max()
+            }
             let bounds = step["timing"]?["repeat"]?.period("boundsPeriod")
-            if let end = bounds?.endMs {
-                ends.append(end)
+            if let bounds, let end = bounds.endMs {
+                ends.append(end + repeatsMs(of: step, bounds))
                 continue
             }
+            if place == ordered.count - 1, kind?.hasCode(["continuous"]) == true { return nil }
             // A course that is on hold, only intended, or taken as needed has no computed end.
             guard !["on-hold", "intended"].contains(resource["status"]?.string),
                 step.choice("asNeeded").map({ $0.value.bool == false }) ?? true,
-                let start = bounds?.start.flatMap(FHIRTime.range)?.highMs ?? ends.max() ?? first,
+                let start = bounds?.start.flatMap(FHIRTime.range)?.highMs ?? phaseStart,
                 let days = Self.days(of: step).map({ $0 * supplies }), days > 0, days < Self.daysMax
             else { return nil }
-            ends.append(start + Duration.days(Int(days.rounded(.up))).signedMs)
+            ends.append(start + Int64((days * dayMs).rounded()))
         }
         return ends.max()
     }
@@ -139,7 +178,9 @@ package struct MedicationCourse {
         guard let count = (rule?["countMax"] ?? rule?["count"])?.double, rule?["dayOfWeek"] == nil
         else { return nil }
         if count == 1, step["timing"]?["event"] == nil { return 1 }
+        // Doses may be given late, so a count lasts for whole days. A stated length is exact.
+        let periods = count / (rule?["frequency"]?.double ?? 1)
         return days((rule?["periodMax"] ?? rule?["period"])?.double, rule?["periodUnit"]?.string)
-            .map { $0 * count / (rule?["frequency"]?.double ?? 1) }
+            .map { ($0 * periods - 1e-9).rounded(.up) }
     }
 }

@@ -5,33 +5,76 @@ import Localization
 package enum DosageText {
     /// The directions of a MedicationRequest, MedicationStatement or MedicationDispense.
     /// Always English: the safety check reads them, and overrides are filed under them.
-    package static func words(of resource: JSONView) -> String? { inEnglish { sentence(resource) } }
+    package static func words(of resource: JSONView) -> String? {
+        let steps = steps(of: resource)
+        return inEnglish {
+            joined(steps.map { dated(words(step: $0), steps.count > 1 ? $0 : nil) }, " / ")
+        }
+    }
 
     /// The same for a page. Coded parts are in the reader's language, and free text is as written.
     package static func shown(_ resource: JSONView) -> String? {
-        let text =
-            (Language.current == .english ? nil : Dosage.retold(resource)) ?? sentence(resource)
+        let steps = steps(of: resource)
+        if Language.current != .english, steps.allSatisfy({ disagreement(in: $0) == nil }),
+            let text = Dosage.retold(resource)
+        {
+            return disambiguated(text)
+        }
+        return shown(steps: steps, hasDates: steps.count > 1)
+    }
+
+    /// Some steps in their order. It says "then" only where their sequence does.
+    static func shown(steps: [JSONView], hasDates: Bool) -> String? {
+        var text: String?
+        var former: Int?
+        for step in ordered(steps) {
+            let own = disagreement(in: step) ?? words(step: step)
+            guard let part = dated(own, hasDates ? step : nil) else { continue }
+            let sequence = step["sequence"]?.integer
+            if let before = text, let former, let sequence, former != sequence {
+                text = localized("\(before), then \(part)")
+            } else {
+                text = joined([text, part], " / ")
+            }
+            former = sequence
+        }
+        return disambiguated(text)
+    }
+
+    /// A step whose text begins with another dose than its codes give, as after an edit of the text.
+    private static func disagreement(in step: JSONView) -> String? {
+        guard let text = step["text"]?.filled, let dose = DoseAmount(codedIn: step),
+            let place = dose.contradiction(in: DoseAmount.words(of: text)), place <= 1,
+            let codes = coded(step)
+        else { return nil }
+        return localized("\(text) (the coded dosage differs: \(codes))")
+    }
+
+    private static func disambiguated(_ text: String?) -> String? {
         guard Language.current.base == .spanish else { return text }
         // In Spanish, "once" is eleven.
         let once = /(?i)\bonce(?=[ -](?:an? (?:day|week|month|hour)|per|every|daily|weekly|only)\b)/
         return text?.replacing(once) { "\($0.output) [" + localized("once") + "]" }
     }
 
-    private static func sentence(_ resource: JSONView) -> String? {
-        let steps = steps(of: resource)
-        let parts = steps.map { step in
-            // The steps of a taper differ by their dates.
-            let bounds = steps.count > 1 ? step["timing"]?["repeat"]?.period("boundsPeriod") : nil
-            let days = [bounds?.start, bounds?.end].map {
-                $0.map { Local.date(String($0.prefix(10))) }
-            }
-            let dates = [
-                days[0].map { localized("from \($0)", context: "date") },
-                days[1].map { localized("until \($0)") },
-            ]
-            return joined([words(step: step)] + dates, " ")
+    /// The steps of a taper differ by their dates.
+    private static func dated(_ words: String?, _ step: JSONView?) -> String? {
+        let bounds = step?["timing"]?["repeat"]?.period("boundsPeriod")
+        let days = [bounds?.start, bounds?.end].map {
+            $0.map { Local.date(String($0.prefix(10))) }
         }
-        return joined(parts, " / ")
+        let dates = [
+            days[0].map { localized("from \($0)", context: "date") },
+            days[1].map { localized("until \($0)") },
+        ]
+        return joined([words] + dates, " ")
+    }
+
+    /// By their `sequence`, if all have one.
+    static func ordered(_ steps: [JSONView]) -> [JSONView] {
+        let numbers = steps.compactMap { $0["sequence"]?.integer }
+        guard numbers.count == steps.count else { return steps }
+        return steps.indices.sorted { numbers[$0] < numbers[$1] }.map { steps[$0] }
     }
 
     static func steps(of resource: JSONView) -> [JSONView] {
@@ -95,7 +138,7 @@ package enum DosageText {
         localized("for \(length)", context: "duration")
     }
 
-    private static func span(_ low: String?, _ high: String?) -> String? {
+    static func span(_ low: String?, _ high: String?) -> String? {
         guard let low, let high else { return low ?? high }
         return localized("\(low) to \(high)", context: "amounts")
     }

@@ -3,7 +3,7 @@ package import AccessPolicy
 import Contracts
 package import FHIR
 package import LedgerCore
-import Localization
+package import Localization
 import NodeSupport
 package import RecordStore
 
@@ -20,10 +20,13 @@ package struct MedicationEntry: Sendable {
 
     /// The oldest first.
     package let dispenses: [Dispense]
+    /// The moment for which its state and its directions hold.
+    private let nowMs: Int64
 
     package init(_ stored: StoredVersion, nowMs: Int64, dispenses: [Dispense] = []) throws {
         self.stored = stored
         self.dispenses = dispenses
+        self.nowMs = nowMs
         json = try stored.parsed()
         state = MedicationState(json, nowMs: nowMs, dispenses: dispenses.compactMap(\.handedOverMs))
     }
@@ -79,9 +82,22 @@ package struct MedicationEntry: Sendable {
     /// The caveat and the directions: what a list shows beside the name.
     package var detail: String? { DosageText.joined([caveat.map(translated), directions], ", ") }
 
-    /// How to take it. It says so if a part of the record stayed with its custodian.
-    package var directions: String? {
-        DosageText.joined([DosageText.shown(json), stored.gap], ", ")
+    /// How to take it now. It says so if a part of the record stayed with its custodian.
+    package var directions: String? { DosageText.joined([dosage, stored.gap], ", ") }
+
+    /// The same without that notice.
+    package var dosage: String? {
+        // Reading a regimen is slow for a long list, and one step is the same at every moment.
+        state.isCurrent && DosageText.steps(of: json).count > 1
+            ? regimen.directions(atMs: nowMs) : DosageText.shown(json)
+    }
+
+    /// What is to be taken when, in the zone of the current page.
+    package var regimen: Regimen { regimen(zone: Local.zone, words: Regimen.Words()) }
+
+    /// The same in any zone, and with what the formulary reads in its directions.
+    package func regimen(zone: Local.Zone?, words: Regimen.Words) -> Regimen {
+        Regimen(json, dispenses: dispenses.compactMap(\.handedOverMs), zone: zone, words: words)
     }
 
     /// The transaction entry that stops one of this member's records.

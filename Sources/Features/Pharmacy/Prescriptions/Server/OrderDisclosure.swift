@@ -15,6 +15,7 @@ enum OrderDisclosure {
         "dosageInstruction.patientInstruction", "dosageInstruction.timing",
         "dosageInstruction.asNeededBoolean", "dosageInstruction.route",
         "dosageInstruction.doseAndRate", "dosageInstruction.maxDosePerPeriod",
+        "dosageInstruction.sequence",
     ].map { $0.split(separator: ".").map(String.init) }
 
     private static func isShown(_ element: ResourceElement) -> Bool {

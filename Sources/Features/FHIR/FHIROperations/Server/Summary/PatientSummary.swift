@@ -40,7 +40,7 @@ extension OperationHandler {
         sources: (_ hasCopies: Bool) throws -> [Identifier?: String]
     ) async throws -> SummaryDocument {
         let person = try reader.combined(stored.row.record)
-        let (listed, conflicts, prohibitions) = try await sectionEntries(
+        let (listed, conflicts, prohibitions, dosages) = try await sectionEntries(
             of: person, reader, hasGaps: !gaps.isEmpty, only: only)
         var patient = try Record(stored)
         // An extract's entries are proved against what was stored.
@@ -79,6 +79,7 @@ extension OperationHandler {
                 + (isPartial ? ["The reader's role shows only part of the record."] : []))
         document.sources = try sources(records.contains { $0.custodian != nil })
         document.prohibitions = prohibitions
+        document.dosages = dosages
         document.reportedStopped = try reportedStopped(records, reader, isExtract: only != nil)
         for (section, rows) in zip(SummarySection.all, listed) {
             document.add(
@@ -161,14 +162,17 @@ extension OperationHandler {
     /// "No known problems" in IPS and SNOMED CT.
     private static let noProblems: Set = ["no-known-problems", "160245001"]
 
-    /// The records of each of `SummarySection.all`, the allergy statements that disagree, and the
-    /// orders not to give a medicine.
+    /// The records of each of `SummarySection.all`, the allergy statements that disagree, the
+    /// orders not to give a medicine, and the medicines' directions.
     ///
     /// - Parameter hasGaps: whether other members' records may be missing.
     private static func sectionEntries(
         of person: CombinedPatient, _ reader: RecordReader, hasGaps: Bool,
         only: ((FoundRecord) throws -> Bool)?
-    ) async throws -> (rows: [[VersionRow]], conflicts: [[VersionRow]], prohibitions: [String]) {
+    ) async throws -> (
+        rows: [[VersionRow]], conflicts: [[VersionRow]], prohibitions: [String],
+        dosages: [Identifier: String]
+    ) {
         let sections = SummarySection.all
         var rows = sections.map { _ in [VersionRow]() }
         var latest = sections.map { _ in LatestByCode() }
@@ -177,6 +181,7 @@ extension OperationHandler {
         var used: Set<String?> = []
         var medicines: Set<String?> = []
         var prohibitions = [String]()
+        var dosages = [Identifier: String]()
         let nowMs = Int64(clamping: reader.records.clock())
         let (dispenses, shown) = try await dispenses(of: person, reader, only: only)
         for type in Set(sections.flatMap(\.types)).sorted() {
@@ -197,6 +202,7 @@ extension OperationHandler {
                     else { return true }
                     substitute = shown.filter { $0 == entry.substitute?.stored.row }
                     medicines.insert(record.row.reference)
+                    dosages[record.row.record] = entry.dosage
                     if entry.state == .absence { denials.insert(record.row) }
                 }
                 if record.resource.has("code", in: noProblems) { denials.insert(record.row) }
@@ -231,7 +237,8 @@ extension OperationHandler {
             if rows[index].allSatisfy(denials.contains) { rows[index] = [] }
             if only != nil { rows[index].removeAll(where: denials.contains) }
         }
-        return (sections.indices.map { rows[$0] + latest[$0].latest(1) }, conflicts, prohibitions)
+        let listed = sections.indices.map { rows[$0] + latest[$0].latest(1) }
+        return (listed, conflicts, prohibitions, dosages)
     }
 }
 

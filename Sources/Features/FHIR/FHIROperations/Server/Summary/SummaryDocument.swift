@@ -23,6 +23,8 @@ struct SummaryDocument {
     var sources: [Identifier?: String] = [:]
     /// Medicines that a clinician has reported as stopped.
     var reportedStopped: Set<Identifier> = []
+    /// Each listed medicine's directions at this time.
+    var dosages: [Identifier: String] = [:]
     /// A sentence for each order not to give a medicine. As an entry it would be read as one to
     /// give it.
     var prohibitions: [String] = []
@@ -64,7 +66,8 @@ struct SummaryDocument {
                 resource: $0.resource, source: sources[$0.custodian],
                 isDisputed: disputed.contains($0.row.record),
                 isReportedStopped: reportedStopped.contains($0.row.record),
-                organism: organisms[$0.row.reference], gap: $0.gap)
+                organism: organisms[$0.row.reference], gap: $0.gap,
+                dosage: dosages[$0.row.record])
         }
         let cells = items.map { SummaryNarrative.cells(of: $0) { byReference[$0]?.resource } }
         let warnings = section.types.contains("MedicationRequest") ? prohibitions : []

@@ -17,6 +17,8 @@ enum SummaryNarrative {
         let organism: String?
         /// Its `StoredVersion.gap`.
         var gap: String?
+        /// A medicine's directions at the document's time; without them, all its steps are shown.
+        var dosage: String?
     }
 
     /// Name, details, status, date and source.
@@ -90,7 +92,7 @@ enum SummaryNarrative {
         parts.append(
             words(resource["criticality"]).map { localized("criticality \(translatedTerm($0))") })
         parts += resource.items("reaction").flatMap { $0.items("manifestation") }.map(words)
-        parts += [DosageText.shown(resource), item.gap]
+        parts += [item.dosage ?? DosageText.shown(resource), item.gap]
         return parts.compactMap { $0 }
     }
 

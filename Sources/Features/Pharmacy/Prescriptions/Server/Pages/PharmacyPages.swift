@@ -188,14 +188,15 @@ extension PrescriptionHandler {
         -> [String?]
     {
         let isSubstitute = dispense["substitution"]?["wasSubstituted"]?.bool == true
-        let handedOver = dispense["whenHandedOver"]?.string.flatMap(Instant.parse).map(Local.minute)
+        let handedOverMs = dispense["whenHandedOver"]?.string.flatMap(Instant.parse)
+        let handedOver = handedOverMs.map(Local.minute)
         return [
             view.patientName,
             "\(dispense["medicationCodeableConcept"]?.concept ?? view.medicine), \(quantity)",
             // "Two tablets" of another strength would be another dose.
             isSubstitute
                 ? localized("Directions") + ": ________________"
-                : DosageText.shown(view.order.json),
+                : Regimen(view.order.json).label(atMs: handedOverMs ?? .max),
             [dispense.pharmacyName, handedOver].compactMap(\.self).joined(separator: ", "),
         ]
     }
