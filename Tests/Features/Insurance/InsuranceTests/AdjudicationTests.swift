@@ -108,6 +108,14 @@ private func findings(_ resource: JSONObject) -> [String] {
         }
     }
 
+    @Test func aTariffIsNotMultipliedByMillilitresWithoutAnOfficer() throws {
+        let terms = try plan(#","services":[{"code":"a","tariff":5}]"#)
+        for (net, expected) in [("5", "approved 500 0"), ("375", "pending 0 0 needs-review")] {
+            let syrup = try claim([item("a", net, #","quantity":{"value":75,"unit":"mL"}"#)])
+            #expect(brief(terms.adjudicate(syrup, try facts())).hasPrefix(expected))
+        }
+    }
+
     @Test func thePlanDecidesEachLine() throws {
         let two = [item("a", "100"), item("b", "50.01")]
         let cases = [

@@ -141,7 +141,9 @@ private struct Adjudicator {
             outcome.reasons.append(.authorisationRequired)
         } else {
             isDenied = false
-            if isUnauthorised || service.coverage == .review {
+            // A tariff names no unit, so it may be for the bottle and not for each mL in it.
+            let mayExceedTariff = line.isMeasured && allowed > (service.tariff ?? Int64.max)
+            if isUnauthorised || mayExceedTariff || service.coverage == .review {
                 outcome.reasons.append(.needsReview)
             }
         }

@@ -17,12 +17,18 @@ package struct ClaimLine: Sendable {
     /// The codes of the item's category, and the claim's type.
     let categories: [ServiceCode]
     let quantity: ExactDecimal
+    /// Whether the quantity is part of a pack's contents, such as mL or puffs.
+    let isMeasured: Bool
     let isPriced: Bool
     /// Quantity times unit price times factor, if there is a unit price.
     let computed: Int64?
     let marks: ServiceMarks
     /// When the service began, if the line gives a time of day.
     let startMs: Int64?
+
+    fileprivate static let measures: Set<String> = [
+        "ml", "cc", "g", "gram", "grams", "puff", "puffs", "doses", "drops", "sprays",
+    ]
 
     /// The code that identifies the service, in capitals.
     package var code: String { codes.first?.code ?? "" }
@@ -202,6 +208,8 @@ package struct ClaimContent: Sendable {
             categories: ServiceCode.all(in: item["category"]) + [ServiceCode(type)],
             quantity: try Self.number(item["quantity"]?["value"], path + ".quantity")
                 ?? ExactDecimal(1),
+            isMeasured: ClaimLine.measures.contains(
+                item.quantity("quantity")?.unitText?.lowercased() ?? ""),
             isPriced: price != nil, computed: computed,
             marks: ServiceMarks(item, isDental: type == "oral"),
             startMs: start?.string.flatMap(Instant.parse))

@@ -1,4 +1,5 @@
 import CairnKit
+import Formulary
 import Insurance
 
 extension EntryForm {
@@ -14,7 +15,8 @@ extension EntryForm {
 struct InvoiceDraft {
     private struct Charge {
         let name: String
-        var count: Int
+        /// `nil` if the number of packs is not known, so that the desk must give it.
+        var count: Int?
         let price: Price?
         /// The prescribed quantity, or why the order has ended.
         var detail: String?
@@ -101,11 +103,11 @@ struct InvoiceDraft {
         let codings = order.json.codings("code") + order.json.codings("medicationCodeableConcept")
         let name = order.reading.title
         var charge = charge(name, [name] + codings.flatMap { [$0.display, $0.code] })
-        let quantity = order.json["dispenseRequest"]?["quantity"]
-        if let value = quantity?["value"]?.numberText.flatMap(Double.init), value > 1 {
-            charge.count = Int(min(value, Double(Self.countMax + 1)).rounded(.up))
-        }
-        let prescribed = QuantityView(quantity)?.displayText
+        let quantity = order.json["dispenseRequest"]?.quantity("quantity")
+        let pack = charge.price?.pack.flatMap { PackSize($0) }
+        let names = name + "; " + (charge.price?.title ?? "")
+        charge.count = PackSize.count(for: quantity, pack: pack, name: names)
+        let prescribed = quantity?.displayText
         charge.detail = line(
             prescribed.map { localized("Prescribed: \($0)") },
             order.reading.state == "stopped" ? translatedTerm("stopped") : nil)
@@ -117,8 +119,9 @@ struct InvoiceDraft {
             $0.price?.title ?? $0.name == charge.price?.title ?? charge.name
         }
         guard let same else { return charges.append(charge) }
-        charges[same].count += charge.count
-        charges[same].detail = nil
+        let earlier = charges[same]
+        charges[same].count = earlier.count.flatMap { count in charge.count.map { $0 + count } }
+        charges[same].detail = charges[same].count == nil ? line(earlier.detail, charge.detail) : nil
     }
 
     /// The currency of the prices that are typed into the form.
@@ -127,14 +130,13 @@ struct InvoiceDraft {
     }
 
     private var unpricedConfidential: Int {
-        confidential.count { $0.price == nil || $0.price?.amount.currency != currency }
+        confidential.count { $0.count == nil || $0.price == nil || $0.price?.amount.currency != currency }
     }
 
     private var confidentialSum: String {
-        confidential.compactMap { charge in
-            charge.price.map {
-                $0.amount.with(min($0.amount.minor * Int64(charge.count), Price.minorMax))
-            }
+        confidential.compactMap { charge -> Money? in
+            guard let amount = charge.price?.amount, let count = charge.count else { return nil }
+            return amount.with(min(amount.minor * Int64(count), Price.minorMax))
         }.sums.first { $0.currency == currency }?.decimalText ?? ""
     }
 
@@ -142,7 +144,7 @@ struct InvoiceDraft {
     private var digest: String {
         let parts =
             ["\(visit?.id ?? "") \(billedMs ?? 0) \(confidential.count) \(confidentialSum)"]
-            + charges.map { "\($0.name) \($0.count)" } + prices.map { "\($0.title) \($0.amount)" }
+            + charges.map { "\($0.name) \($0.count ?? 0)" } + prices.map { "\($0.title) \($0.amount)" }
         return "\(Digest.sha256(Array("\(parts)".utf8)))"
     }
 
@@ -161,19 +163,8 @@ struct InvoiceDraft {
                 ),
                 style: "alert")
         }
-        func field(_ price: Price, _ charge: Charge?) -> Field {
-            Field(
-                "item-\(price.record.id)", Self.shown(price.title),
-                .integer(0...Self.countMax, unit: "× \(price.amount)"), hint: charge?.detail ?? "",
-                initial: charge.map { "\($0.count)" } ?? "")
-        }
-        var fields = charges.enumerated().map { place, charge in
-            charge.price.map { field($0, charge) }
-                ?? Field(
-                    "price-\(place)", Self.shown(charge.name),
-                    .number(Price.range, unit: "\(currency ?? "") × \(charge.count)"),
-                    hint: localized("This has no price yet. Enter the price of one, or 0.") + " "
-                        + (charge.detail ?? ""))
+        var fields = charges.enumerated().flatMap { place, charge in
+            self.fields(for: charge, at: place)
         }
         if charges.contains(where: { $0.price == nil }) {
             fields.append(
@@ -193,11 +184,39 @@ struct InvoiceDraft {
         if currency == nil { fields.append(PriceList.currencyField(initial: "")) }
         let rest = prices.filter { price in !charges.contains { $0.price?.title == price.title } }
         return [Field("offered", "", .hidden, initial: digest)] + fields
-            + rest.map { field($0, nil) }
+            + rest.map { countField($0, nil) }
+    }
+
+    private func countField(_ price: Price, _ charge: Charge?) -> Field {
+        let isAsked = charge != nil && charge?.count == nil
+        return Field(
+            "item-\(price.record.id)", Self.shown(price.title),
+            .integer(0...Self.countMax, unit: "× \(price.words)"), isRequired: isAsked,
+            hint: line(charge?.detail, isAsked ? localized("Enter the number of packs.") : nil),
+            initial: charge?.count.map { "\($0)" } ?? "")
+    }
+
+    private func fields(for charge: Charge, at place: Int) -> [Field] {
+        if let price = charge.price { return [countField(price, charge)] }
+        let times = charge.count.map { " × \($0)" } ?? ""
+        let price = Field(
+            "price-\(place)", Self.shown(charge.name),
+            .number(Price.range, unit: (currency ?? "") + times),
+            hint: localized("This has no price yet. Enter the price of one, or 0.") + " "
+                + (charge.detail ?? ""))
+        guard charge.count == nil else { return [price] }
+        let count = Field(
+            "count-\(place)", localized("Packs of \(charge.name)"), .integer(0...Self.countMax),
+            isRequired: true)
+        return [price, count]
     }
 
     private static var unpricedWarning: String {
-        localized("A confidential item has no price. Ask the clinician, and add it to this amount.")
+        localized(
+            """
+            A confidential item has no price, or its number of packs is not known. Ask the \
+            clinician, and add it to this amount.
+            """)
     }
 
     /// The invoice, then any new prices.
@@ -216,7 +235,8 @@ struct InvoiceDraft {
         var newPrices = [JSONObject]()
         for (place, charge) in charges.enumerated() where charge.price == nil {
             let price = try values.money("price-\(place)", in: currency)
-            lines.append(Line(name: charge.name, count: charge.count, price: price))
+            let count = charge.count ?? values["count-\(place)"].flatMap { Int($0) } ?? 0
+            if count > 0 { lines.append(Line(name: charge.name, count: count, price: price)) }
             if let price, values["remember"] != nil {
                 newPrices.append(try Price.entry(charge.name, price))
             }

@@ -1,4 +1,5 @@
 import CairnKit
+import Formulary
 import Insurance
 
 /// A line of the price list: an active ChargeItemDefinition.
@@ -7,10 +8,15 @@ struct Price {
     let title: String
     let amount: Money
 
+    /// The extension that says how much of a medicine the amount is for, such as "100 mL".
+    private static let packMark = "urn:cairn:pack-size"
     /// Keeps all sums far within range.
     static let minorMax: Int64 = 1_000_000_000_000
     /// The amounts that a field takes.
     static let range: ClosedRange<Double> = 0...1_000_000_000
+
+    var pack: String? { record.json.mark(Self.packMark)?.string }
+    var words: String { line("\(amount)", pack) }
 
     func isNamed(_ name: String?) -> Bool { title.lowercased() == name?.lowercased() }
 
@@ -18,12 +24,15 @@ struct Price {
         [JSONObject(["type": "base", "factor": count, "amount": amount])]
     }
 
-    /// The transaction entry that sets a price.
-    static func entry(_ title: String, _ amount: Money, replacing known: CareRecord? = nil) throws
-        -> JSONObject
-    {
+    /// The transaction entry that sets a price. Without a pack, it keeps the one that it has.
+    static func entry(
+        _ title: String, _ amount: Money, pack: String? = nil, replacing known: CareRecord? = nil
+    ) throws -> JSONObject {
+        let others = (known?.json.items("extension") ?? [])
+            .filter { $0["url"]?.string != packMark }.map { JSONObject(copying: $0) }
+        let marks = pack.map { others + [JSONObject(["url": packMark, "valueString": $0])] }
         let members = JSONObject([
-            "title": title, "status": "active",
+            "extension": marks, "title": title, "status": "active",
             "propertyGroup": [JSONObject(["priceComponent": component(amount)])],
         ])
         return try known?.changing(members)
@@ -111,6 +120,13 @@ struct PriceList: CareHandler {
                 "price", localized("Price"), .number(Price.range),
                 hint: localized(
                     "For one, such as one tablet. Leave it empty to take the name off the list.")),
+            Field(
+                "pack", localized("Pack size"),
+                hint: localized(
+                    """
+                    What the price of a medicine is for, such as 100 mL, 30 tablets or 1 tablet. \
+                    If you leave it empty, it stays as it is.
+                    """)),
             Self.currencyField(initial: prices.first?.amount.currency ?? ""),
         ]
         let form = Form(
@@ -118,15 +134,19 @@ struct PriceList: CareHandler {
         ) {
             $0.table(
                 [localized("Service or product"), localized("Price")],
-                rows: prices.map { [.text($0.title), .text("\($0.amount)")] },
+                rows: prices.map { [.text($0.title), .text($0.words)] },
                 empty: localized("No prices yet."))
         }
         return try await answer(form: form) { values in
             let known = prices.first { $0.isNamed(values["title"]) }?.record
             let price = try values.money("price", in: Self.currency(values))
+            let pack = values["pack"]
+            if let pack, PackSize(pack) == nil {
+                throw FormError("pack", localized("Enter a number and a unit, such as 100 mL."))
+            }
             guard
                 let entry = try price.map({
-                    try Price.entry(values["title"] ?? "", $0, replacing: known)
+                    try Price.entry(values["title"] ?? "", $0, pack: pack, replacing: known)
                 })
                     ?? known?.changing(JSONObject(["status": "retired"]))
             else { throw FormError("price", localized("Fill in this field.")) }

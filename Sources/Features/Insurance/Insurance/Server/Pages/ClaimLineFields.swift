@@ -43,7 +43,8 @@ struct ClaimLineFields {
                 "mark-\(number)", "Side or repeat", .select([("-", "None")] + Self.marks),
                 initial: mark?.value ?? "-"),
             Field(
-                "quantity-\(number)", "Quantity", .number(0.001...1_000_000),
+                "quantity-\(number)", "Quantity",
+                .number(0.001...1_000_000, unit: item?.quantity("quantity")?.unitText ?? ""),
                 initial: item?["quantity"]?["value"]?.numberText ?? "1"),
             Field("amount-\(number)", "Line total", initial: amount ?? ""),
         ]
