@@ -205,7 +205,7 @@ extension String {
 
 extension FindPage {
     /// The member's own number for a patient, or the first identifier that is shown.
-    static func number(_ patient: JSONView) -> String? {
+    package static func number(_ patient: JSONView) -> String? {
         let shown = shownIdentifiers(patient)
         let own = shown.first { $0["type"]?.hasCode(["MR"]) ?? false }
         return (own ?? shown.first)?["value"]?.filled

@@ -86,7 +86,7 @@ extension PermissionTests {
         ("POST /api/v1/prescriptions/undo", "P"),
         ("GET /prescriptions", "DG"),
         ("GET /prescriptions/{id}", "DG"),
-        ("POST /prescriptions/{id}/cancel", "D"),
+        ("GET /prescriptions/{id}/sheet", "D"), ("POST /prescriptions/{id}/cancel", "D"),
         ("GET /prescribe/{id}", "D"),
         ("POST /prescribe/{id}", "D"),
         ("GET /api/v1/prescriptions/worklist", "P"),

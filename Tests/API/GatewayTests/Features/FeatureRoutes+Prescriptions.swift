@@ -7,6 +7,6 @@ extension FeatureRoutes {
             "prescribeForm", "prescribeFormSubmit", "pharmacyForm", "pharmacyFormSubmit",
             "dispensePage", "undoDispenseSubmit", "checkPrescription", "overrideAlertsSubmit",
             "countersignSubmit", "pharmacyWorklist", "countedStock", "countStock",
-            "countedStockForm", "countedStockFormSubmit",
+            "countedStockForm", "countedStockFormSubmit", "prescriptionSheetPage",
         ])
 }

@@ -1,4 +1,4 @@
-import CairnKit
+package import CairnKit
 
 extension MedicationProfile {
     private static let subjects: KeyValuePairs = [
@@ -148,6 +148,26 @@ extension MedicationProfile {
         let height = try await height(around: atMs ?? nowMs, patient, reader)
         isWeightImplausible = GrowthTables.isImplausible(
             kg: kg, cm: height?.cm, months: then, isFemale: isFemale)
+    }
+
+    /// The latest weight with its date, or that there is none, in words; `nil` for an adult.
+    package static func childWeight(of patient: StoredVersion, _ reader: RecordReader) async throws
+        -> String?
+    {
+        var profile = MedicationProfile(nowMs: Int64(clamping: reader.records.clock()))
+        try profile.readDemographics([patient])
+        if let months = profile.ageMonths, months >= 18 * 12 { return nil }
+        try await profile.readWeight(patient, reader)
+        guard let weight = profile.weight else {
+            return profile.gaps.isEmpty && !reader.mayLack("Observation")
+                ? localized("No weight is recorded") : localized("No weight is available")
+        }
+        let parts: [String?] = [
+            DosageText.quantity(weight.kg.short, "kg"),
+            weight.atMs.map { Local.day(bound: $0) } ?? localized("without a date"),
+            profile.isWeightImplausible ? localized("implausible, so weigh again") : nil,
+        ]
+        return Local.joined(parts.compactMap(\.self))
     }
 
     /// A child's newest height, unless they have outgrown it.

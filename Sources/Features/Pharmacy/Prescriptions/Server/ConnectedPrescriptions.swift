@@ -173,6 +173,8 @@ extension PrescriptionHandler {
         let stored: StoredVersion
         let view: PrescriptionView
         let answer: ConnectedPrescription
+        /// The account's Patient.
+        let patient: StoredVersion
     }
 
     private func views(
@@ -193,7 +195,8 @@ extension PrescriptionHandler {
                 try await node.memberCalls.ask(member, ConnectedQuestion.name, question)
                 as [ConnectedPrescription]
         }
-        let patient = try await reader.read(type: "Patient", id: account.row.fhirID).parsed()
+        let own = try await reader.read(type: "Patient", id: account.row.fhirID)
+        let patient = try own.parsed()
         var shown: [Shown] = []
         for stored in copies {
             guard let answer = answers.first(where: { $0.record == stored.row.record })
@@ -210,18 +213,24 @@ extension PrescriptionHandler {
                 entry: try Wire.decode(
                     WirePrescriptionState.self, from: [UInt8](answer.entry), what: "prescription",
                     limitBytes: WireLimit.intentBytes), nowMs: ledger.nowMs, ending: answer.ending)
-            shown.append(Shown(stored: stored, view: view, answer: answer))
+            shown.append(Shown(stored: stored, view: view, answer: answer, patient: own))
         }
         return shown
     }
 
-    func connectedPage(_ shown: Shown) async -> Response {
-        await page(title: shown.view.medicine) { html in
+    func connectedPage(_ shown: Shown) async throws -> Response {
+        let sheet = try await PrescriptionSheet(for: shown.patient, isOwn: false, self)
+        return await page(title: shown.view.medicine) { html in
             html.styleSheet("prescriptions.css")
             if shown.answer.isWaiting { html.alert(Self.offline) }
             if shown.answer.awaitsReview { html.alert(Self.awaitsReview.sentences) }
             guard let token = shown.answer.token else { return html.prescription(shown.view) }
-            Self.writeSheet(shown.view, token, letterhead: [], to: &html)
+            guard shown.view.isValid else {
+                html.prescription(shown.view)
+                return html.prescriptionCode(token)
+            }
+            html.prescription(
+                .init(view: shown.view, token: token, stored: shown.stored), on: sheet)
             html.element("div", [("class", "buttons")]) { $0.printButton(localized("Print")) }
         }
     }
@@ -238,10 +247,8 @@ extension PrescriptionHandler {
 
 extension PrescriptionView {
     fileprivate func item(path: String, patient: String?) -> WorkItem {
-        let state =
-            status.isDispensable
-            ? localized("\(shown(entry.remaining)) left") : ending.map(translated)
-        let details = [patient, state, issuerName].compactMap(\.self)
+        let rest = status.isDispensable ? entry.left(in: order.unit) : ending.map(translated)
+        let details = [patient, rest, issuerName].compactMap(\.self)
         return WorkItem(
             medicine, path: path, detail: Local.joined(details, separator: " · "),
             badge: status.label(of: order))

@@ -121,7 +121,8 @@ struct InvoiceDraft {
         guard let same else { return charges.append(charge) }
         let earlier = charges[same]
         charges[same].count = earlier.count.flatMap { count in charge.count.map { $0 + count } }
-        charges[same].detail = charges[same].count == nil ? line(earlier.detail, charge.detail) : nil
+        charges[same].detail =
+            charges[same].count == nil ? line(earlier.detail, charge.detail) : nil
     }
 
     /// The currency of the prices that are typed into the form.
@@ -130,7 +131,9 @@ struct InvoiceDraft {
     }
 
     private var unpricedConfidential: Int {
-        confidential.count { $0.count == nil || $0.price == nil || $0.price?.amount.currency != currency }
+        confidential.count {
+            $0.count == nil || $0.price == nil || $0.price?.amount.currency != currency
+        }
     }
 
     private var confidentialSum: String {
@@ -144,7 +147,8 @@ struct InvoiceDraft {
     private var digest: String {
         let parts =
             ["\(visit?.id ?? "") \(billedMs ?? 0) \(confidential.count) \(confidentialSum)"]
-            + charges.map { "\($0.name) \($0.count ?? 0)" } + prices.map { "\($0.title) \($0.amount)" }
+            + charges.map { "\($0.name) \($0.count ?? 0)" }
+            + prices.map { "\($0.title) \($0.amount)" }
         return "\(Digest.sha256(Array("\(parts)".utf8)))"
     }
 

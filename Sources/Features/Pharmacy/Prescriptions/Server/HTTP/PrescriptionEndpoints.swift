@@ -100,6 +100,11 @@ extension PrescriptionsFeature: EndpointProvider {
             "/prescriptions/{id}", name: "prescriptionPage", permission: .roles(holders),
             summary: "A prescription and its QR code.", problems: [404, 409, 410, 422]
         ) { try await PrescriptionHandler($0).prescriptionPage() }.inEmergencies,
+        Endpoint.page(
+            "/prescriptions/{id}/sheet", name: "prescriptionSheetPage", permission: doctors,
+            summary: "The paper for all prescriptions of this one's visit.",
+            problems: [404, 409, 410, 422]
+        ) { try await PrescriptionHandler($0).sheetPage() }.inEmergencies,
         Endpoint.post(
             "/prescriptions/{id}/cancel", name: "cancelPrescriptionSubmit", permission: doctors,
             summary: "Cancels a prescription."

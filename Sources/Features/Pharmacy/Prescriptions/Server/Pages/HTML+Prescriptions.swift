@@ -60,73 +60,114 @@ extension HTML {
         facts(view.patientAndDose, style: "facts rx-facts rx-lead")
     }
 
+    /// A prescription on its paper, with what only the screen shows.
+    mutating func prescription(_ medicine: PrescriptionSheet.Medicine, on sheet: PrescriptionSheet)
+    {
+        state(of: medicine.view)
+        sheet.write([medicine], to: &self)
+        prescriptionFacts(medicine.view.ledgerFacts)
+    }
+
+    /// The token as a QR code and as text.
+    ///
+    /// - Parameter isAlone: whether it is the only one on its page.
+    mutating func prescriptionCode(_ token: String, for name: String? = nil, isAlone: Bool = true) {
+        let attributes: [Attribute] = isAlone ? [("id", "token")] : []
+        element("figure", [("class", "rx-code")]) { html in
+            html.qrCode(token, label: localized("QR code of the prescription"))
+            html.element("figcaption", [("class", "quiet")]) { html in
+                html.text(name ?? "")
+                html.element("code", attributes, token)
+            }
+        }
+    }
+
     /// A prescription's state, quantities and prescriber.
     mutating func terms(_ view: PrescriptionView, after lead: [(String, String?)] = []) {
-        let entry = view.entry
-        let signature = view.signature
-        func day(_ ms: UInt64) -> String? {
-            ms == 0 ? nil : Local.day(bound: Int64(clamping: ms))
-        }
-        let written = view.order.json["authoredOn"]?.string
-        let writtenMs = written.flatMap(FHIRTime.range)?.highMs ?? 0
-        let left =
-            view.status.isDispensable
-            ? ": " + localized("\(view.shown(entry.remaining)) left")
-            : view.ending.map { ": " + translated($0) } ?? ""
-        element(
-            "p", [("class", "verdict"), ("id", "rx-state")],
-            view.status.label(of: view.order) + left)
-        if entry.unconfirmed > 0 {
-            let sentence = localized(
-                """
-                Reserved for a pharmacy abroad: \(view.shown(entry.unconfirmed)). This counts as \
-                dispensed unless that pharmacy's network releases it.
-                """)
-            alert(sentence, style: "incomplete")
-        }
-        let signer =
-            signature.isOwnKey
-            ? localized("Verified: signed by the prescriber's own key")
-            : localized("Verified: signed by \(view.issuerName) for the prescriber")
-        let terms: [(String, String?)] = [
-            (localized("Quantity"), view.shown(entry.terms.quantity)),
-            (
-                localized("Repeats"),
-                entry.terms.repeats == 0
-                    ? localized("None", context: "repeats") : "\(entry.terms.repeats)"
-            ),
-            (
-                localized("Dispensed"),
-                localized("\(Amount(entry.dispensed).shown()) of \(view.shown(entry.total))")
-            ),
-            (
-                localized("Substitution"),
-                view.order.allowsSubstitution ? nil : localized("Not allowed")
-            ),
-            (localized("Date"), written.map { Local.day($0) }),
-            (
-                localized("Valid from"),
-                entry.terms.fromMs > writtenMs ? day(entry.terms.fromMs) : nil
-            ),
-            (localized("Valid until"), day(entry.terms.untilMs)),
-            (localized("Prescriber"), Local.joined([translated(signature.name), view.issuerName])),
-            (
-                localized("Signature"),
-                signature.isVerified
-                    ? signer
-                    : localized("Not verified: \(view.issuerName) vouches for these details")
-            ),
+        let prescriber = Local.joined([translated(view.signature.name), view.issuerName])
+        let origin: [(String, String?)] = [
+            (localized("Date"), view.order.json["authoredOn"]?.string.map { Local.day($0) }),
+            (localized("Prescriber"), prescriber),
         ]
-        prescriptionFacts(lead + terms)
+        state(of: view)
+        prescriptionFacts(lead + view.supplyFacts + origin + view.ledgerFacts)
+    }
+
+    private mutating func state(of view: PrescriptionView) {
+        element("p", [("class", "verdict"), ("id", "rx-state")], view.state)
+        let entry = view.entry
+        guard entry.unconfirmed > 0 else { return }
+        let sentence = localized(
+            """
+            Reserved for a pharmacy abroad: \(view.shown(entry.unconfirmed)). This counts as \
+            dispensed unless that pharmacy's network releases it.
+            """)
+        alert(sentence, style: "incomplete")
+    }
+}
+
+extension WirePrescriptionState {
+    /// What is left of the current supply, and how many follow it.
+    func left(in unit: String?) -> String {
+        let repeats = remaining > 0 ? (remaining - 1) / max(terms.quantity, 1) : 0
+        let rest = Amount(remaining - repeats * terms.quantity).shown(unit)
+        guard repeats > 0 else { return localized("\(rest) left") }
+        let count = Int(clamping: repeats)
+        return localized(
+            "\(rest), then \(count) repeat", plural: "\(rest), then \(count) repeats", count: count)
     }
 }
 
 extension PrescriptionView {
+    /// Its status, with what is left or why it has ended.
+    var state: String {
+        let detail: String? =
+            status.isDispensable ? entry.left(in: order.unit) : ending.map(translated)
+        return status.label(of: order) + (detail.map { ": " + $0 } ?? "")
+    }
+
+    var directions: String? { Regimen(order.json).label(atMs: Int64(clamping: nowMs)) }
+
+    /// The quantity of one supply, the repeats and the validity.
+    var supplyFacts: [(String, String?)] {
+        let terms = entry.terms
+        func day(_ ms: UInt64) -> String { Local.day(bound: Int64(clamping: ms)) }
+        let writtenMs = order.json["authoredOn"]?.string.flatMap(FHIRTime.range)?.highMs ?? 0
+        let repeats =
+            terms.repeats == 0 ? localized("None", context: "repeats") : "\(terms.repeats)"
+        let from: String? = terms.fromMs > max(writtenMs, 0) ? day(terms.fromMs) : nil
+        let until = terms.untilMs == 0 ? localized("No end date") : day(terms.untilMs)
+        return [
+            (localized("Quantity"), shown(terms.quantity)), (localized("Repeats"), repeats),
+            (localized("Substitution"), order.allowsSubstitution ? nil : localized("Not allowed")),
+            (localized("Valid from"), from),
+            (localized("Valid until"), status.isOver && terms.untilMs == 0 ? nil : until),
+        ]
+    }
+
+    fileprivate var ledgerFacts: [(String, String?)] {
+        let signer =
+            signature.isOwnKey
+            ? localized("Verified: signed by the prescriber's own key")
+            : localized("Verified: signed by \(issuerName) for the prescriber")
+        return [
+            (
+                localized("Dispensed"),
+                localized("\(Amount(entry.dispensed).shown()) of \(shown(entry.total))")
+            ),
+            (
+                localized("Signature"),
+                signature.isVerified
+                    ? signer : localized("Not verified: \(issuerName) vouches for these details")
+            ),
+        ]
+    }
+
     fileprivate var patientAndDose: [(String, String?)] {
         let born = birthDate.map { localized("born \(Local.date($0))") }
         return [
             (localized("Patient"), Local.joined([patientName, born].compactMap(\.self))),
-            (localized("Directions"), DosageText.shown(order.json)),
+            (localized("Directions"), directions),
         ]
     }
 }

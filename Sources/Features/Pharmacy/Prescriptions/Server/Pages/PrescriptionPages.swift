@@ -134,7 +134,7 @@ extension PrescriptionHandler {
             let details: [String?] = [
                 reader.request.isOwn(source.found.data) ? nil : try await patientName(order),
                 status.isDispensable
-                    ? localized("\(Amount(entry.remaining).shown(order.unit)) left")
+                    ? entry.left(in: order.unit)
                     : source.ending.map(translated),
                 Local.day(stored.row.lastUpdatedMs),
             ]
@@ -182,7 +182,7 @@ extension PrescriptionHandler {
         try requireNoQuery()
         let values = call.head.method == .post ? try await FormValues(call) : nil
         if values == nil, let copy = try await connected(named: try call.resourceID(0)) {
-            return await connectedPage(copy)
+            return try await connectedPage(copy)
         }
         let isDoctor = caller.holds(.practitioner)
         let stored = try await record(named: try call.resourceID(0))
@@ -205,7 +205,8 @@ extension PrescriptionHandler {
         let token =
             isOpen && own.blocking == nil && !own.isWaiting && mayHoldToken(of: own.source.found)
             ? own.source.token.text : nil
-        let letterhead = try handlers.letterhead()
+        let paper = try await paper(for: own, token: token)
+        let all = try isDoctor && companions(of: own.source).count > 1 ? path + "/sheet" : nil
         let departed = try ledger.state.departedName(of: view.issuer)
         return await page(title: view.medicine) { html in
             html.styleSheet("prescriptions.css")
@@ -227,13 +228,10 @@ extension PrescriptionHandler {
                 html.overrides(overrides)
                 if isOpen, own.blocking != nil { html.alert(Self.awaitsReview.sentences) }
             }
-            if let token {
-                Self.writeSheet(view, token, letterhead: letterhead, to: &html)
-            } else {
-                html.prescription(view)
-            }
+            paper.section(&html)
             html.element("div", [("class", "buttons")]) { html in
-                if token != nil { html.printButton(localized("Print")) }
+                if paper.isPrintable { html.printButton(localized("Print")) }
+                if let all { html.linkButton(localized("Print prescriptions"), all) }
                 guard isOpen, isDoctor else { return }
                 html.postButton(localized("Cancel prescription"), action: path + "/cancel")
             }
@@ -249,32 +247,25 @@ extension PrescriptionHandler {
         }
     }
 
-    /// All that is printed. Alerts stay off it: they quote other records, and anybody may carry the
-    /// sheet to a pharmacy.
-    static func writeSheet(
-        _ view: PrescriptionView, _ token: String, letterhead: [String], to html: inout HTML
-    ) {
-        html.letter(localized("Prescription"), from: view.issuerName, letterhead: letterhead) {
-            html in
-            html.element("h3", view.medicine)
-            html.element("div", [("class", "rx")]) { html in
-                writeCode(token, to: &html)
-                html.element("div", [("class", "rx-details")]) { $0.prescription(view) }
+    /// A prescription's sheet, or else its terms and why it has none.
+    private func paper(for own: Own, token: String?) async throws
+        -> (section: PageSection, isPrintable: Bool)
+    {
+        let view = own.view
+        guard let token else { return ({ $0.prescription(view) }, false) }
+        if let obstacle = try obstacle(toPrinting: own) {
+            let section: PageSection = { html in
+                html.alert(localized("Not valid on paper: \(obstacle)"), style: "incomplete")
+                html.prescription(view)
+                html.prescriptionCode(token)
             }
-            html.paragraph(translated(view.signature.name), style: "signature")
+            return (section, false)
         }
-    }
-
-    private static func writeCode(_ token: String, to html: inout HTML) {
-        html.element("figure", [("class", "rx-code")]) { html in
-            html.qrCode(token, label: localized("QR code of the prescription"))
-            html.element("figcaption", [("class", "quiet")]) { html in
-                html.text(localized("Show this code at any pharmacy of the network."))
-                html.text(" ")
-                html.text(localized("Anyone who has it can collect the medicine."))
-                html.element("code", [("id", "token")], token)
-            }
-        }
+        let sheet = try await PrescriptionSheet(
+            for: issuer.patient(of: own.source), isOwn: true, self)
+        let medicine = PrescriptionSheet.Medicine(
+            view: view, token: token, stored: own.source.stored)
+        return ({ $0.prescription(medicine, on: sheet) }, true)
     }
 
     static var offline: String {
