@@ -17,7 +17,29 @@ import Testing
         func rule(_ members: String) -> String { "'timing':{'repeat':{\(members)}}" }
         let week = rule("'boundsDuration':{'value':1,'code':'wk'}")
         let ended = MedicationState.past("ended 8 March 2024")
+        func kind(_ code: String) -> String {
+            ",'courseOfTherapyType':{'coding':[{'code':'\(code)'}]}"
+        }
+        func supply(_ tablets: Int, repeats: Int) -> String {
+            ",'dispenseRequest':{'numberOfRepeatsAllowed':\(repeats),"
+                + "'quantity':{'value':\(tablets),'unit':'tablets'}}"
+        }
+        // As the form of 0.8.0 stored it.
+        let month = order(
+            "'text':'5 mg by mouth once a day for 30 days',"
+                + rule(
+                    "'frequency':1,'period':1,'periodUnit':'d','boundsPeriod':"
+                        + "{'start':'2024-01-08T09:00:00.000Z','end':'2024-02-07T09:00:00.000Z'}"))
+        let oneMonth = MedicationState.past("ended 7 February 2024")
+        let first = week + ",'sequence':1"
         let cases: [(String, MedicationState)] = [
+            (month + supply(30, repeats: 5), .current(nil)),
+            (month + supply(30, repeats: 1), ended),
+            (month + supply(10, repeats: 2), oneMonth),
+            (month + supply(30, repeats: 5) + kind("acute"), oneMonth),
+            (month + kind("continuous"), oneMonth),
+            (order(week) + kind("continuous"), .current(nil)),
+            (order(first, first), ended), (order(first, week + ",'sequence':2"), .current(nil)),
             ("'status':'active'", .current(nil)), ("'status':'stopped'", .past("stopped")),
             ("'status':'unknown'", .current("status unknown")), ("'status':'draft'", .void),
             ("'status':'not-taken'", .past("not taken")),

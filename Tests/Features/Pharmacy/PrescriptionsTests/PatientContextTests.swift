@@ -220,18 +220,22 @@ import Testing
                 await doctor.ask("token", ["prescription": "m"]).json.at("token"))
             #expect(try await stage.pharmacists[0].dispense(token, "4").status < 300)
             #expect(try await waits() == [false])
-            let path = "/corrections/MedicationRequest/m/amend"
-            for (person, words) in [
-                (doctor, "once a week"), (try await stage.net[0].enrol(.nurse), "practitioner may"),
+            let form = try await doctor.get("/corrections/MedicationRequest/m/amend")
+            #expect(form.shows("choose Change") && !form.shows("dosageInstruction-0"))
+            let version = try #require(
+                await doctor.get("/fhir/MedicationRequest/m").json.at("meta.versionId"))
+            let coded = #","doseAndRate":[{"doseQuantity":{"value":10,"unit":"mg"}}]"#
+            for (person, codes, words) in [
+                (doctor, "", "choose Change"), (doctor, coded, "once a week"),
+                (try await stage.net[0].enrol(.nurse), coded, "practitioner may"),
             ] {
-                let form = TestReply.inputs(in: try await person.page(path)).filter {
-                    $0.0 != "reason" && $0.0 != "q"
-                }
                 let reply = try await person.post(
-                    path,
-                    fields: form.map { ($0, $1.replacing("weekly", with: "daily")) } + [
-                        ("reason", "Typo")
-                    ])
+                    "/api/v1/corrections",
+                    json: """
+                        {"action":"amend","record":"MedicationRequest/m","version":\(version),
+                        "reason":"Typo","patch":[{"op":"replace","path":"/dosageInstruction/0",
+                        "value":{"text":"10 mg daily"\(codes)}}]}
+                        """)
                 #expect(reply.shows(words), "\(reply.text)")
             }
             try await write("m", "10 mg daily", 16)

@@ -222,6 +222,7 @@ struct Corrector {
                 .unprocessable, "values in the chart were made from these answers",
                 hint: "mark the answers as entered in error, then open them and choose Enter again")
         }
+        try requireCodedDosage(next)
         try await reader.medicationGate?.requireSafe(next, after: stored, reader)
         let numbers = [resource, next].map {
             $0.quantity("valueQuantity")?.displayText ?? $0["valueString"]?.string
@@ -234,6 +235,23 @@ struct Corrector {
         }
         let sides = [resource, next].map { $0.revised(without: ["note"]).bytes }
         return Correction.amended(next, type: stored.row.type, isAddition: sides[0] == sides[1])
+    }
+
+    /// Refuses a dosage that changes only in words, against which no dose could be compared.
+    private func requireCodedDosage(_ next: JSONView) throws {
+        guard MedicationList.types.contains(stored.row.type),
+            DosageText.words(of: next) != DosageText.words(of: resource)
+        else { return }
+        let codes = try [resource, next].map { side -> String? in
+            let steps = side.items("dosageInstruction") + side.items("dosage")
+            let coded = steps.map { JSONObject(copying: $0, without: ["text"]) }
+            return DosageText.words(of: try JSONObject(["dosage": coded]).parsed())
+        }
+        guard codes[0] != codes[1], Regimen(next).isCoded else {
+            throw NodeError(
+                .unprocessable, "a dose cannot be amended in free text",
+                hint: "choose Change on the patient's medication list")
+        }
     }
 
     /// The Observations that were made from a questionnaire's answers.

@@ -8,7 +8,7 @@ struct EditableValue {
         case choice([String])
         /// An Annotation, which is removed if its text is cleared.
         case note
-        /// A CodeableConcept or Dosage. New text replaces the whole element, because its codes
+        /// A CodeableConcept. New text replaces the whole element, because its codes
         /// described the old text.
         case worded
         /// An Attachment with plain text inside.
@@ -36,7 +36,6 @@ struct EditableValue {
             ("content/*/attachment", "Text", .attachment), ("presentedForm/*", "Text", .attachment),
             ("criticality", "Criticality", .choice(["low", "high", "unable-to-assess"])),
             ("reaction/*/manifestation/*", "Reaction", .worded),
-            ("dosageInstruction/*", "Dosage", .worded), ("dosage/*", "Dosage", .worded),
             ("reasonCode/*", "Indication", .worded),
             ("activity/*/detail/description", "Activity", .text),
             ("effectiveDateTime", "Date", .time), ("onsetDateTime", "Onset", .time),

@@ -181,6 +181,9 @@ extension Correction {
                         + "free text and other files for this patient's details."
                 ]
             }
+        if self == .amend, MedicationList.types.contains(type) {
+            sentences.append("To change the dose, choose Change on the medication list.")
+        }
         if self != .amend, type == "DiagnosticReport" {
             sentences.append("Its results go with it.")
         }
