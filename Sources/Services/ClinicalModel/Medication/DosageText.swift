@@ -41,7 +41,7 @@ package enum DosageText {
         return disambiguated(text)
     }
 
-    /// A step whose text begins with another dose than its codes give, as after an edit of the text.
+    /// A step whose text begins with another dose than its codes, as after an edit of the text.
     private static func disagreement(in step: JSONView) -> String? {
         guard let text = step["text"]?.filled, let dose = DoseAmount(codedIn: step),
             let place = dose.contradiction(in: DoseAmount.words(of: text)), place <= 1,

@@ -15,7 +15,7 @@ extension Regimen {
         /// The end is exclusive, and `.max` if there is none.
         var startMs: Int64 = 0
         var endMs = Int64.max
-        /// Whether no other step applies at the same time, so that each dose then is one of its own.
+        /// Whether no other step applies at the same time, so that each dose then is its own.
         var isAlone = true
         /// Whether it has a timetable, and a recorded dose can be matched to that by its time.
         var isScheduled = false

@@ -21,8 +21,8 @@ import Testing
         zone: Local.Zone? = RegimenTests.zone
     ) throws -> Regimen {
         let dosage = steps.map { "{\($0)}" }.joined(separator: ",")
-        let text =
-            "{'authoredOn':'\(Instant.format(atMs ?? ms(8)))','dosageInstruction':[\(dosage)]\(more)}"
+        let time = Instant.format(atMs ?? ms(8))
+        let text = "{'authoredOn':'\(time)','dosageInstruction':[\(dosage)]\(more)}"
         let order = try JSONDocument(parsing: Array(text.replacing("'", with: "\"").utf8)).root
         let medicine = ProposedMedicine(resource: order)
         let words = Regimen.Words(
