@@ -13,7 +13,7 @@ package struct Dosage: Sendable {
     private var unit: (name: String, ucum: String?)?
     private var route: Option?
     private var frequency: Frequency?
-    private var isAsNeeded = false
+    package private(set) var isAsNeeded = false
     private var directions: String?
     /// The length of the course; `nil` for a medicine that is taken until it is stopped.
     package private(set) var days: Int?
@@ -139,7 +139,18 @@ package struct Dosage: Sendable {
         }
     }
 
-    private var isSingle: Bool { frequency?.code == Frequency.once.code }
+    /// Whether it is one dose in all.
+    package var isSingle: Bool { frequency?.code == Frequency.once.code }
+
+    /// Whether it has a coded dose, and not only directions in words.
+    package var hasDose: Bool { amount != nil }
+
+    /// The same, taken until it is stopped.
+    package var withoutEnd: Dosage {
+        var dosage = self
+        dosage.days = nil
+        return dosage
+    }
 
     /// "500 mg by mouth 3 times a day for 7 days; with food". Empty if nothing was entered.
     /// It is stored and signed, so it is always English.
@@ -169,10 +180,13 @@ package struct Dosage: Sendable {
     }
 
     /// The FHIR Dosage of a course that begins at `startMs`.
-    package func json(startMs: Int64) -> JSONObject {
-        let bounds = endMs(startMs: startMs).map {
-            JSONObject(["start": Instant.format(startMs), "end": Instant.format($0)])
-        }
+    ///
+    /// - Parameter isDeferred: whether it begins after it is written, and so must state its start.
+    package func json(startMs: Int64, isDeferred: Bool = false) -> JSONObject {
+        let end = endMs(startMs: startMs).map(Instant.format)
+        let bounds = JSONObject([
+            "start": end != nil || isDeferred ? Instant.format(startMs) : nil, "end": end,
+        ])
         let rule = (frequency?.rule ?? JSONObject()).adding(["boundsPeriod": bounds])
         let quantity = JSONObject([
             "value": amount, "unit": unit?.name,

@@ -99,20 +99,6 @@ package struct MedicationEntry: Sendable {
     package func regimen(zone: Local.Zone?, words: Regimen.Words) -> Regimen {
         Regimen(json, dispenses: dispenses.compactMap(\.handedOverMs), zone: zone, words: words)
     }
-
-    /// The transaction entry that stops one of this member's records.
-    package func stopping(reason: String, by author: JSONObject, nowMs: Int64) -> JSONObject {
-        let cause = JSONObject(["text": reason]).jsonValue
-        let note = JSONObject([
-            "authorReference": author, "time": Instant.format(nowMs), "text": "Stopped",
-        ])
-        let stopped = json.setting([
-            "status": "stopped",
-            "statusReason": stored.row.type == "MedicationRequest" ? cause : .array([cause]),
-            "note": json.items("note").map(\.jsonValue) + [note.jsonValue],
-        ])
-        return .updating(stored.row.reference, with: stopped, etag: stored.row.etag)
-    }
 }
 
 /// A patient's medicines at all members, as far as a reader may see them. The newest come first.

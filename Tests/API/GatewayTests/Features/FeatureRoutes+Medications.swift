@@ -1,11 +1,12 @@
 extension FeatureRoutes {
     static let medications = FeatureRoutes(
-        permissions: ["medicine", "stop", "vaccination", "death"].flatMap { form in
+        permissions: ["medicine", "stop", "hold", "resume", "vaccination", "death"].flatMap {
+            form in
             ["GET", "POST"].map {
                 ("\($0) /care/patients/{id}/\(form)", form == "death" ? "D" : "DN")
             }
         } + [("GET /care/patients/{id}/medicines", "DNPG")],
-        questions: ["medicine", "stop", "vaccination"].flatMap { form in
+        questions: ["medicine", "stop", "hold", "resume", "vaccination"].flatMap { form in
             ["GET", "POST"].map { Question($0, "/care/patients/parent/\(form)") }
         } + [Question("GET", "/care/patients/parent/medicines")],
         // For doctors alone. They find the patient as the other forms do.

@@ -27,7 +27,7 @@ struct EntryForm: Sendable {
     static let all: [EntryForm] =
         CareFeature.areas.flatMap { $0.forms } + [
             vitals, score, problem, allergy, plan, document, referral, opinion, medicine,
-            stop, vaccination, death, details, sickNote,
+            stop, hold, resume, vaccination, death, details, sickNote,
         ]
 
     static let deskTurn = "desk"

@@ -47,6 +47,11 @@ package struct Product: Sendable {
         !ingredients.isEmpty && !namesAllergen && substances.allSatisfy { $0.kind == .ingredient }
     }
 
+    /// Whether both name the same substances, whatever the brand, strength or form.
+    package func hasSubstances(of other: Product) -> Bool {
+        !identity.isEmpty && identity == other.identity
+    }
+
     /// Whether the text states one.
     package var hasStrength: Bool { !strengths.isEmpty }
 

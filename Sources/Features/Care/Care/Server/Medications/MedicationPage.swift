@@ -10,6 +10,16 @@ struct MedicationPage: CareHandler {
             && care.may(entry.isPrescription ? CareRoles.doctors : CareRoles.clinicians)
     }
 
+    /// What awaits a review is not given anyway, and a doctor's Resume would countersign it unread.
+    func mayHold(_ entry: MedicationEntry) -> Bool {
+        mayStop(entry) && !entry.isCopy && !entry.awaitsReview
+            && entry.json["status"]?.string == "active"
+    }
+
+    func mayResume(_ entry: MedicationEntry) -> Bool {
+        mayStop(entry) && !entry.isCopy && entry.isOnHold
+    }
+
     private struct Row {
         let title: String
         let path: String
@@ -111,6 +121,7 @@ struct MedicationPage: CareHandler {
         return line(
             (entry.isPrescription ? localized("Prescribed") : verb)
                 + (start.map { " \($0)" } ?? ""),
+            entry.earlierStartMs.map { localized("Taken since \(Local.day(bound: $0))") },
             entry.dispenses.last.map { localized("dispensed \(Local.day(bound: $0.atMs))") },
             entry.state.isCurrent
                 ? entry.endMs.map { localized("until \(Local.day(bound: $0))") } : nil,
@@ -121,7 +132,6 @@ struct MedicationPage: CareHandler {
     private func row(_ entry: MedicationEntry, _ patient: CareRecord, _ local: CareRecord?) throws
         -> Row
     {
-        let id = entry.stored.row.fhirID
         let reference = entry.stored.row.reference
         let purpose = entry.json["reasonCode"]?.concept.map {
             localized("for \($0)", context: "indication")
@@ -135,19 +145,10 @@ struct MedicationPage: CareHandler {
             badge: entry.caveat.map(translated),
             directions: entry.directions,
             notes: [line(try source(entry), purpose, isUncoded ? localized("uncoded") : nil)])
-        if let reason = (entry.reportedStop ?? entry.json)["statusReason"]?.concept {
-            let why =
-                reason.hasPrefix("Changed: ")
-                ? localized("Changed: \(reason.trimmingPrefix("Changed: "))")
-                : translatedTerm(reason)
-            let note = entry.json.items("note").last { $0["text"]?.string == "Stopped" }
-            let person = entry.reportedStop?["informationSource"] ?? note?["authorReference"]
-            let time = entry.reportedStop?["dateAsserted"] ?? note?["time"]
+        let note = entry.statusNote
+        if let why = note.reason {
             row.notes.append(
-                line(
-                    localized("Reason: \(why)"), person?["display"]?.string,
-                    LocalTime.words(time?.string))
-            )
+                line(localized("Reason: \(why)"), note.person, LocalTime.words(note.time)))
         }
         if entry.reportedStop != nil, entry.isPrescription {
             row.notes.append(
@@ -157,25 +158,38 @@ struct MedicationPage: CareHandler {
         if entry.substitute != nil {
             row.notes.append(localized("The directions were written for the prescribed medicine."))
         }
-        guard let local else { return row }
+        if let local { row.buttons = buttons(entry, local) }
+        return row
+    }
+
+    private func buttons(_ entry: MedicationEntry, _ local: CareRecord) -> [(
+        label: String, path: String
+    )] {
+        let id = entry.stored.row.fhirID
+        var buttons = [(label: String, path: String)]()
         // A medicine that was stopped on purpose needs a new prescription, not a renewal.
+        let wasNotStopped =
+            entry.json["statusReason"] == nil
+            && ["active", "completed"].contains(entry.json["status"]?.string)
         if entry.isPrescription, !entry.isCopy, care.may(CareRoles.doctors),
-            entry.reportedStop == nil,
-            !entry.json.isNegated, entry.json["statusReason"] == nil,
-            ["active", "completed"].contains(entry.json["status"]?.string)
+            entry.reportedStop == nil, !entry.json.isNegated, wasNotStopped || entry.isOnHold
         {
-            row.buttons.append((localized("Renew"), "/prescribe/\(local.id)?renew=\(id)"))
+            buttons.append((localized("Renew"), "/prescribe/\(local.id)?renew=\(id)"))
         }
-        guard mayStop(entry) else { return row }
+        guard mayStop(entry) else { return buttons }
         let form =
             entry.isPrescription ? "/prescribe/\(local.id)" : EntryForm.medicine.path(local.id)
-        if !entry.isCopy { row.buttons.append((localized("Change"), "\(form)?change=\(id)")) }
-        row.buttons.append(
-            (
-                localized("Stop", context: "medicine"),
-                EntryForm.stop.path(local.id) + "?medicine=\(reference)"
-            ))
-        return row
+        if !entry.isCopy { buttons.append((localized("Change"), "\(form)?change=\(id)")) }
+        let query = "?medicine=\(entry.stored.row.reference)"
+        if mayHold(entry) {
+            buttons.append((localized("Hold"), EntryForm.hold.path(local.id) + query))
+        }
+        if mayResume(entry) {
+            buttons.append((localized("Resume"), EntryForm.resume.path(local.id) + query))
+        }
+        buttons.append(
+            (localized("Stop", context: "medicine"), EntryForm.stop.path(local.id) + query))
+        return buttons
     }
 
     private func row(_ immunization: StoredVersion, _ patient: CareRecord) throws -> Row? {

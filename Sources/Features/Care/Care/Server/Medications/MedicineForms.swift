@@ -2,7 +2,7 @@ import CairnKit
 import Formulary
 import Terminology
 
-/// Home medicines, and stopping any medicine. Prescriptions are renewed at /prescribe.
+/// Home medicines, and holding or stopping any medicine. Prescriptions are renewed at /prescribe.
 extension EntryForm {
     static let medicine = EntryForm(
         name: "medicine", label: translatable("Home medicine"),
@@ -35,21 +35,34 @@ extension EntryForm {
         title: translatable("Stop a medicine"), button: translatable("Stop"),
         roles: CareRoles.clinicians, query: ["medicine"], returnsToMedicines: true,
         fields: { chart in
-            let options: [Field.Option] = try await chart.stoppable().map {
-                (
-                    $0.stored.row.reference,
-                    line($0.title, $0.detail, try MedicationPage(care: chart.handler).source($0))
-                )
-            }
-            return [
-                Field(
-                    "medicines", localized("Medicines"), .checkboxes(options), isRequired: true,
-                    hint: options.isEmpty
-                        ? localized("There is no current medicine that you can stop.") : "",
-                    initial: try chart.handler.parameters.value("medicine") ?? ""),
-                Field("reason", localized("Reason for stopping"), isRequired: true),
-            ]
+            let medicines = try chart.choice(
+                of: await chart.stoppable(),
+                empty: localized("There is no current medicine that you can stop."))
+            return [medicines, Field("reason", localized("Reason for stopping"), isRequired: true)]
         }, entries: { try await $0.stop($1) })
+
+    static let hold = EntryForm(
+        name: "hold", label: translatable("Put a medicine on hold"),
+        title: translatable("Put a medicine on hold"), button: translatable("Hold"),
+        hint: translatable("It is neither given nor dispensed until somebody resumes it."),
+        roles: CareRoles.clinicians, query: ["medicine"], returnsToMedicines: true,
+        fields: { chart in
+            let medicines = try chart.choice(
+                of: await chart.holdable(),
+                empty: localized("There is no medicine that you can put on hold."))
+            return [medicines, Field("reason", localized("Reason for the hold"), isRequired: true)]
+        }, entries: { try await $0.hold($1) })
+
+    static let resume = EntryForm(
+        name: "resume", label: translatable("Resume a medicine"),
+        title: translatable("Resume a medicine"), button: translatable("Resume"),
+        roles: CareRoles.clinicians, query: ["medicine"], returnsToMedicines: true,
+        fields: { chart in
+            let medicines = try chart.choice(
+                of: await chart.resumable(),
+                empty: localized("There is no medicine that you can resume."))
+            return [medicines]
+        }, entries: { try await $0.resume($1) })
 }
 
 extension MedicationEntry {
@@ -69,6 +82,48 @@ extension Chart {
             .filter(MedicationPage(care: handler).mayStop)
     }
 
+    fileprivate func holdable() async throws -> [MedicationEntry] {
+        try await stoppable().filter(MedicationPage(care: handler).mayHold)
+    }
+
+    fileprivate func resumable() async throws -> [MedicationEntry] {
+        try await stoppable().filter(MedicationPage(care: handler).mayResume)
+    }
+
+    /// The field that `chosen` reads, with the query's medicine ticked.
+    fileprivate func choice(of entries: [MedicationEntry], empty: String) throws -> Field {
+        let options: [Field.Option] = try entries.map { entry in
+            let reason = entry.statusNote.reason.map { localized("Reason: \($0)") }
+            let source = try MedicationPage(care: handler).source(entry)
+            return (entry.stored.row.reference, line(entry.title, entry.detail, reason, source))
+        }
+        return Field(
+            "medicines", localized("Medicines"), .checkboxes(options), isRequired: true,
+            hint: options.isEmpty ? empty : "",
+            initial: try handler.parameters.value("medicine") ?? "")
+    }
+
+    private func chosen(among all: [MedicationEntry], _ values: FormValues) throws
+        -> [MedicationEntry]
+    {
+        let named = values.list("medicines")
+        let entries = all.filter { named.contains($0.stored.row.reference) }
+        guard entries.count == named.count else { throw Self.notCurrent }
+        return entries
+    }
+
+    fileprivate func hold(_ values: FormValues) async throws -> [JSONObject] {
+        let entries = try chosen(among: await holdable(), values)
+        return try await asStored(entries).map {
+            $0.holding(reason: values["reason"] ?? "", by: author, nowMs: handler.nowMs)
+        }
+    }
+
+    fileprivate func resume(_ values: FormValues) async throws -> [JSONObject] {
+        let entries = try chosen(among: await resumable(), values)
+        return try await asStored(entries).map { $0.resuming(by: author, nowMs: handler.nowMs) }
+    }
+
     fileprivate func changedMedicine() async throws -> MedicationEntry? {
         guard let id = try handler.parameters.value("change") else { return nil }
         let entry = try await stoppable().first {
@@ -82,7 +137,7 @@ extension Chart {
         let old = try await changedMedicine()
         let dosage = try Dosage(values, isRequired: false)
         let since = try day("since", values)
-        let startMs = LocalTime(since)?.ms ?? handler.nowMs
+        let startMs = LocalTime(since)?.ms ?? time.ms
         if since == nil, dosage.endMs(startMs: startMs) != nil {
             throw FormError("since", localized("Enter the first day of the course."))
         }
@@ -91,13 +146,21 @@ extension Chart {
         let concept =
             try kept.map { JSONObject(copying: $0) }
             ?? handler.node.terms.term("medicine", .medicine, in: values)?.concept
-        let statement = JSONObject([
+        var statement = JSONObject([
             "meta": try meta(values.list("sensitivity"), from: old), "status": "active",
             "category": JSONObject.hl7("medication-statement-category", "patientspecified"),
             "medicationCodeableConcept": concept, "effectivePeriod": JSONObject(["start": since]),
             "reasonCode": JSONObject.texts(values["indication"]),
             "dosage": dosage.text.isEmpty ? nil : [dosage.json(startMs: startMs)],
         ])
+        if let old {
+            let formulary = try SafetyHandler(handler.context).formulary()
+            let product = formulary.product(values["medicine"] ?? "")
+            let isSame = kept != nil || product.hasSubstances(of: formulary.product(old.name ?? ""))
+            let continued = old.continuation(isSameMedicine: isSame, nowMs: handler.nowMs)
+            for (name, value) in continued.members { statement[name] = value }
+            if old.isOnHold { confirm([localized("It stays on hold until somebody resumes it.")]) }
+        }
         let report = try await SafetyHandler(handler.context).safetyCheck(
             ProposedMedicine(
                 resource: JSONObject.resource("MedicationStatement", statement).parsed()),
@@ -135,24 +198,27 @@ extension Chart {
     }
 
     /// Reads each version again as it is stored: the list inserts the name of a Medication.
+    private func asStored(_ entries: [MedicationEntry]) async throws -> [MedicationEntry] {
+        var versions = [MedicationEntry]()
+        for entry in entries {
+            let stored = try await handler.reader.opened(entry.stored.row)
+            versions.append(try MedicationEntry(stored, nowMs: handler.nowMs))
+        }
+        return versions
+    }
+
     private func stopping(_ entries: [MedicationEntry], _ reason: String) async throws
         -> [JSONObject]
     {
-        var changes = [JSONObject]()
-        for entry in entries {
-            let stored = try await handler.reader.opened(entry.stored.row)
-            changes.append(
-                try MedicationEntry(stored, nowMs: handler.nowMs)
-                    .stopping(reason: reason, by: author, nowMs: handler.nowMs))
+        try await asStored(entries).map {
+            $0.stopping(reason: reason, by: author, nowMs: handler.nowMs)
         }
-        return changes
     }
 
     fileprivate func stop(_ values: FormValues) async throws -> [JSONObject] {
         let named = values.list("medicines")
         let all = try await stoppable()
-        let chosen = all.filter { named.contains($0.stored.row.reference) }
-        guard chosen.count == named.count else { throw Self.notCurrent }
+        let chosen = try self.chosen(among: all, values)
         // Such as a renewal that overlaps the prescription before it.
         confirm(
             all.filter { other in
@@ -192,7 +258,7 @@ extension Chart {
         .creating(
             "MedicationStatement",
             statement.adding([
-                "subject": subject, "context": encounter, "dateAsserted": handler.now,
+                "subject": subject, "context": encounter, "dateAsserted": time.text,
                 "informationSource": author,
             ]), fullURL: fullURL)
     }

@@ -258,9 +258,7 @@ extension HomeHandler {
             return { $0.paragraph(words, style: "alert") }
         }
         let row = entry.stored.row
-        let renewal = list.current.first {
-            $0.json.reference("priorPrescription")?.literal == row.reference
-        }
+        let renewal = list.successor(of: row)
         let isDoctor = try caller.holds(.practitioner)
         return { html in
             guard renewal != nil || entry.state.isCurrent else {

@@ -97,7 +97,11 @@ struct CounterHandler: RouteHandler {
     private static let locatorsMax = 3
 
     /// Dispenses, or makes sure that this request never will.
-    func dispense(_ order: ForeignOrder, key: String?) async throws -> ForeignDispense {
+    ///
+    /// - Parameter form: the values of the page that showed the prescription, if there was one.
+    func dispense(_ order: ForeignOrder, key: String?, from form: FormValues? = nil) async throws
+        -> ForeignDispense
+    {
         let token = try ForeignToken(text: order.token)
         let member = requests.member
         let seconds = order.wait ?? ForeignOrder.waitSeconds.usual
@@ -114,6 +118,7 @@ struct CounterHandler: RouteHandler {
         var failure = NodeError?.none
         if try requests.fill(id) == nil {
             let (counter, issuer, network) = try await open(order.token, over: order.bridge)
+            if let form { try counter.requireUnchanged(since: form) }
             let (supply, check) = try await counter.approve(
                 order.quantity, of: order.product, pack: order.pack,
                 substitution: order.substitution,

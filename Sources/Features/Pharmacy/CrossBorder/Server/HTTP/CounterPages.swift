@@ -52,7 +52,7 @@ extension CounterHandler {
                     pack: values["pack"], product: values["product"], bridge: bridge,
                     substitution: values["named"] == named ? values["substitution"] : nil,
                     override: values["override"], alerts: values["alerts"])
-                let id = try await dispense(order, key: values.idempotencyKey).id
+                let id = try await dispense(order, key: values.idempotencyKey, from: values).id
                 return .saved(next: "\(Self.path)/\(id)")
             } catch let error as NodeError where [.badRequest, .conflict].contains(error.code) {
                 // The form has fields in place of the command's options.

@@ -92,6 +92,12 @@ package struct ForeignCounter: Sendable {
         return Lookup(prescription: reply)
     }
 
+    /// - Throws: `NodeError.conflict` if the values are those of a `form` for another version.
+    package func requireUnchanged(since values: FormValues) throws {
+        guard redeemed.change(since: values) != nil else { return }
+        throw NodeError(.conflict, "nothing was dispensed; the prescription has changed")
+    }
+
     /// Compares a product with the prescription, and runs the safety check, whose lines it returns.
     package func approve(
         _ quantity: String, of product: String?, pack code: String?, substitution: String?,
@@ -139,6 +145,7 @@ package struct ForeignCounter: Sendable {
         // `approve` has already reported any error in the product or the pack.
         let supply = try? await supply(values["product"], values["pack"].map(verify))
         let check = try await check(supply)
+        let change = redeemed.change(since: values)
         var fields = [
             Field(
                 "quantity", "Quantity", isRequired: true,
@@ -157,12 +164,14 @@ package struct ForeignCounter: Sendable {
             let reason = values["substitution"] ?? ""
             fields.append(Field("substitution", "Reason for the substitution", initial: reason))
         }
+        fields += redeemed.versionFields
         return Form(
             view.medicine, action: action,
             fields: view.status.isDispensable && !isControlled ? fields + check.open.fields : [],
             button: "Dispense", cancel: action
         ) { html in
             html.styleSheet("prescriptions.css")
+            if let change { html.alert(change) }
             html.patientAndDose(view)
             html.alert(
                 isControlled

@@ -10,6 +10,8 @@ package struct BasketPrescription {
     private let report: SafetyReport
     /// Whether its check assumed records that were not saved yet.
     private let followsOthers: Bool
+    /// Whether an earlier submission of the same review has stored it.
+    private let isSaved: Bool
     /// The MedicationRequest.
     package let resource: JSONView
     /// What its review adds to the form.
@@ -41,15 +43,10 @@ package struct BasketPrescription {
             let option = (id, localized("End the prescription that this one renews"))
             fields = [Field("renew", localized("Replaces"), .checkboxes([option]))]
         }
-        return fields + Dosage.fields().filter { $0.name != "dosage" } + [
-            Field(
-                "until", localized("Valid until"), .date,
-                hint: localized("If empty, 90 days. At the latest, it ends with the course.")),
-            Field("endless", localized("No end date"), .checkbox),
-            Field(
-                "reason", localized("Diagnosis"), hint: localized("The pharmacy does not see this.")
-            ),
-        ]
+        fields += PrescriptionHandler.dosageFields().filter { $0.name != "dosage" }
+        let reason = Field(
+            "reason", localized("Diagnosis"), hint: localized("The pharmacy does not see this."))
+        return fields + TreatmentPlan.fields + [reason]
     }
 
     /// The row that repeats the prescription which the query's `renew` or `change` names.
@@ -59,7 +56,6 @@ package struct BasketPrescription {
         let handler = try PrescriptionHandler(context)
         guard let former = try await handler.former(for: patient) else { return nil }
         var row = FormValues(initial: await handler.fields(former)).values
-        row["until"] = nil
         // Another dose needs another quantity, which is calculated or asked for.
         if former.isChange { row["quantity"] = nil }
         row[former.isChange ? "change" : "renew"] = [former.row.fhirID]
@@ -105,8 +101,8 @@ package struct BasketPrescription {
     ///   - elements: more of the resource, such as its encounter.
     ///   - earlier: the diagnoses and prescriptions that will be saved before it.
     package init(
-        _ values: FormValues, for patient: StoredVersion, adding elements: JSONObject,
-        after earlier: [JSONView], _ context: RouteContext
+        _ values: FormValues, for patient: StoredVersion, at time: EntryTime,
+        adding elements: JSONObject, after earlier: [JSONView], _ context: RouteContext
     ) async throws {
         let handler = try PrescriptionHandler(context)
         try handler.ledger.requireActive()
@@ -120,19 +116,10 @@ package struct BasketPrescription {
         for name in needed where values[name] == nil {
             throw FormError(name, localized("Fill in this field."))
         }
-        let atMs =
-            values["at"].flatMap { UInt64($0) }.map { min($0, handler.ledger.nowMs) }
-            ?? handler.ledger.nowMs
-        var all = values.values
-        if values["endless"] != nil, values["until"] != nil {
-            throw FormError("until", localized("Clear this, or No end date."))
-        } else if values["endless"] == nil, values["until"] == nil {
-            all["until"] = [FHIRTime.date(Int64(clamping: atMs) + PrescriptionHandler.validityMs)]
-        }
         let former = try await handler.former(in: values, for: patient)
         var draft: PrescriptionHandler.Draft
         do {
-            draft = try handler.draft(FormValues(all), dosage, patient, former)
+            draft = try handler.draft(values, dosage, patient, former, at: time)
         } catch let error as FormError
             where values["quantity"] == nil && !error.concernsValue(in: values)
         {
@@ -160,14 +147,10 @@ package struct BasketPrescription {
         _ draft: PrescriptionHandler.Draft, after earlier: [JSONView],
         _ handler: PrescriptionHandler
     ) async throws {
-        let key = TokenMatch.exact(system: PrescriptionHandler.draftSystem, code: draft.key)
-        let query = IndexQuery(
-            type: "MedicationRequest", clauses: [.token(parameter: "identifier", anyOf: [key])],
-            limit: 1)
-        let saved = try handler.records.index.rows(query, in: .whole).first?.row
-        if let former = draft.former, former.isChange, former.order.isEnded, saved == nil {
-            throw FormError(
-                nil, localized("The prescription that you are changing has ended meanwhile."))
+        let saved = try handler.savedRow(of: draft)
+        if let former = draft.former, saved == nil {
+            try await handler.requireSeen([former.row], draft.values)
+            if let refusal = former.refusal { throw refusal }
         }
         let resource = try await JSONDocument(parsing: handler.content(draft)).root
         let report = try await SafetyHandler(handler.context).safetyCheck(
@@ -176,6 +159,7 @@ package struct BasketPrescription {
             unsaved: earlier)
         signingFields = try await handler.signingFields(draft, report)
         followsOthers = !earlier.isEmpty
+        isSaved = saved != nil
         self.resource = resource
         self.report = report
         self.handler = handler
@@ -197,53 +181,76 @@ package struct BasketPrescription {
         return try Dosage(values)
     }
 
-    /// Whether it was reviewed lately, with a reason for exactly the severe alerts that it has now.
+    /// Whether its review showed another version of the prescription that it replaces.
+    private var isOutdated: Bool {
+        guard !isSaved, let former = draft.former, let shown = draft.values["replaces"] else {
+            return false
+        }
+        return shown != "\(former.row.version)"
+    }
+
+    /// Whether it was reviewed lately, with an answer to exactly the questions that it has now.
     package var isSignable: Bool {
         let open = OpenAlerts(report)
-        return draft.isReviewed && (report.recognised || draft.values["checked"] != nil)
+        let mayRestart = isSaved || draft.former?.stop == nil || draft.values["restart"] != nil
+        return draft.isReviewed && !isOutdated && mayRestart
+            && (report.recognised || draft.values["checked"] != nil)
             && (open.isEmpty || open.reason(in: draft.values.override) != nil)
     }
 
-    /// Why an override was not accepted.
-    package var errors: [FormError] { OpenAlerts(report).errors(in: draft.values) }
+    /// Why a signature was not accepted.
+    package var errors: [FormError] {
+        let changed = localized(
+            "The prescription that this one replaces has changed. Read the review again.")
+        return (isOutdated ? [FormError(nil, changed)] : [])
+            + OpenAlerts(report).errors(in: draft.values)
+    }
 
     /// How it was read, and what the check found.
     package func write(_ html: inout HTML) {
         let isCoded = resource["medicationCodeableConcept"]?["coding"] != nil
         let mark = isCoded ? "" : " (" + localized("uncoded") + ")"
         html.element("h3", (draft.values["medication"] ?? "") + mark)
-        let endMs = draft.dosage.endMs(startMs: Int64(clamping: draft.atMs))
-        let until = draft.until.map(Local.date) ?? localized("No end date")
+        let plan = draft.plan
+        let supply = plan.statedSupplyDays.map { DosageText.count("\($0)", "day") }
         html.facts([
             (localized("Directions"), DosageText.shown(resource)),
             (localized("Each dose"), draft.eachDose),
+            (localized("Treatment"), plan.sentence(startMs: draft.startMs)),
+            (localized("Date"), draft.time.isPast ? Local.day(draft.writtenMs) : nil),
+            (localized("Starts"), draft.deferredMs.map { Local.day(bound: $0) }),
             (localized("Quantity"), draft.quantity.shown(draft.unit)),
+            (localized("One supply lasts"), supply),
             (localized("Repeats"), draft.values["repeats"]),
-            (localized("Ends"), endMs.map { Local.day($0) }),
-            (
-                localized("Valid until"),
-                draft.until == endMs.map({ FHIRTime.date($0) }) && endMs != nil ? nil : until
-            ),
+            (localized("Valid until"), draft.until.map(Local.date) ?? localized("No end date")),
             (localized("Diagnosis"), draft.values["reason"]),
             (localized("Replaces"), draft.former?.consequence),
         ])
-        if let needed = draft.needed, needed.thousandths != draft.quantity.thousandths {
-            html.paragraph(
-                localized("The course needs") + ": " + needed.shown(draft.usage?.unit),
-                style: "alert")
+        for warning in warnings { html.paragraph(warning, style: "alert") }
+        html.safetyReport(report)
+    }
+
+    private var warnings: [String] {
+        let plan = draft.plan
+        var warnings = [draft.former?.stop, draft.former?.hold].compactMap(\.self)
+        let isOfSupply = plan.statedSupplyDays != nil
+        let supplies = UInt64(isOfSupply ? 1 : plan.repeats + 1)
+        if let needed = draft.needed, needed.thousandths != draft.quantity.thousandths * supplies {
+            let lead = isOfSupply ? localized("One supply needs") : localized("The course needs")
+            warnings.append(lead + ": " + needed.shown(draft.usage?.unit))
+        }
+        if plan.repeats > 0, let until = draft.until,
+            until < FHIRTime.date(plan.lastRepeatMs(startMs: draft.startMs))
+        {
+            warnings.append(localized("It expires before its last repeat is due."))
         }
         if draft.former?.hasUncopiedSchedule == true {
-            html.paragraph(
+            warnings.append(
                 localized(
-                    "The former prescription's schedule was not copied. Check the directions."),
-                style: "alert")
+                    "The former prescription's schedule was not copied. Check the directions.")
+            )
         }
-        if endMs == nil {
-            html.paragraph(
-                localized(
-                    "No duration was read: it stays current until it is stopped."), style: "quiet")
-        }
-        html.safetyReport(report)
+        return warnings
     }
 
     /// Checks again, so that overrides name the records that were unsaved at the review. An alert
@@ -267,6 +274,6 @@ package struct BasketPrescription {
     ) async throws {
         let handler = try PrescriptionHandler(context)
         guard let former = try await handler.former(in: row, for: patient) else { return }
-        try await handler.end(former, reason: row["changeReason"])
+        try await handler.finish(former, reason: row["changeReason"])
     }
 }

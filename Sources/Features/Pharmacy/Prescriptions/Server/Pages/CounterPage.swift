@@ -106,6 +106,7 @@ extension PrescriptionHandler {
             key: values.idempotencyKey, as: pharmacist()
         ) { redeemed, supply in
             var supply = supply
+            guard redeemed.change(since: values) == nil else { throw Interruption(supply: supply) }
             // A reason is for the product that the page named, not for one scanned since.
             let wasNamed = values["named"] == supply.title ?? Self.noPack
             let isUnscanned = supply.title == nil && values["step"] != nil
@@ -142,7 +143,9 @@ extension PrescriptionHandler {
             }
         }
         let check = try await self.check(redeemed, token, supply)
-        var fields = try fields(view, token, values, supply) + check.open.fields
+        var fields =
+            try redeemed.versionFields + self.fields(view, token, values, supply)
+            + check.open.fields
         if let reason = check.open.reason(in: values.override) {
             fields[fields.count - 1].initial = reason
         }
@@ -164,6 +167,9 @@ extension PrescriptionHandler {
             html.terms(view)
         }
         var errors = problem.map { [FormError(nil, $0)] } ?? check.open.errors(in: values)
+        if let change = redeemed.change(since: values) {
+            errors.insert(FormError(nil, change), at: 0)
+        }
         if let supply, values["named"] == supply.title, supply.refusal(for: view) != nil,
             view.order.allowsSubstitution
         {
@@ -209,6 +215,29 @@ extension PrescriptionHandler {
             fields.append(substitution)
         }
         return fields
+    }
+}
+
+/// A counter dispenses only the version that its page showed. Another member's prescription is in
+/// no index here, so the form itself says which that was.
+extension Pharmacy.Redeemed {
+    /// The hidden fields that `change(since:)` reads.
+    var versionFields: [Field] {
+        let parts: [String?] = [
+            view.medicine, DosageText.shown(view.order.json), view.shown(view.entry.terms.quantity),
+        ]
+        return [
+            Field("version", "", .hidden, initial: "\(answer.version)"),
+            Field("shown", "", .hidden, initial: Local.joined(parts.compactMap(\.self))),
+        ]
+    }
+
+    /// What to tell the pharmacist if her form was for another version.
+    func change(since values: FormValues) -> String? {
+        guard let version = values["version"], version != "\(answer.version)" else { return nil }
+        let before = values["shown"] ?? ""
+        return localized(
+            "The prescription has changed since you opened it. Read it again. It was: \(before).")
     }
 }
 

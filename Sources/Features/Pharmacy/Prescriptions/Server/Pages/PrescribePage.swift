@@ -8,17 +8,30 @@ import Terminology
 /// The second step posts the same values again, with the seed and time from which client and node
 /// derive one intent. A client without a key leaves the signature to the node, as for other forms.
 extension PrescriptionHandler {
+    /// The fields of a dosage, of which the duration may be that of one supply.
+    static func dosageFields(from order: JSONView? = nil, days: Int? = nil) -> [Field] {
+        Dosage.fields(from: order).map { field in
+            guard field.name == "days" else { return field }
+            var duration = field
+            duration.hint = localized(
+                "Of the course, or of one supply if there are repeats. Empty means long-term.")
+            duration.initial = days.map { "\($0)" } ?? ""
+            return duration
+        }
+    }
+
     /// Filled in from the prescription that is renewed or changed.
     func fields(_ former: FormerPrescription?) async -> [Field] {
         let order = former?.order
         let unit = order.map { $0.unit ?? "" } ?? Self.usualUnit
+        let days = former?.days(nowMs: Int64(clamping: ledger.nowMs))
         var fields =
             Field(
                 "medication", localized("Medicine"), isRequired: true,
                 hint: localized(
                     "Active substance, strength and form, such as Amoxicillin 500 mg capsules.")
             ).typeAhead(.medicine, initial: former?.medicine.map { Term(display: $0) })
-            + Dosage.fields(from: order?.json)
+            + Self.dosageFields(from: order?.json, days: days)
         fields += [
             Field(
                 "quantity", localized("Quantity of one supply"),
@@ -30,17 +43,14 @@ extension PrescriptionHandler {
             Field(
                 "repeats", localized("Repeats"), .integer(0...Int(PrescriptionContract.repeatsMax)),
                 hint: localized("Supplies after the first."),
-                initial: order?.json["dispenseRequest"]?["numberOfRepeatsAllowed"]?.numberText
-                    ?? "0"),
-            Field(
-                "until", localized("Valid until"), .date,
-                hint: localized("At the latest, it ends with the course."),
-                initial: FHIRTime.date(Int64(clamping: ledger.nowMs) + Self.validityMs)),
+                initial: "\(former?.repeats ?? 0)"),
+        ]
+        fields += TreatmentPlan.fields
+        fields.append(
             Field(
                 "reason", localized("Diagnosis"),
                 hint: localized("The pharmacy does not see this."),
-                initial: order?.json["reasonCode"]?.first?.concept ?? ""),
-        ]
+                initial: order?.json["reasonCode"]?.first?.concept ?? ""))
         if former?.isChange == true {
             fields.append(
                 Field("changeReason", localized("Reason for the change"), isRequired: true))
@@ -71,14 +81,18 @@ extension PrescriptionHandler {
                 $0.paragraph(translated(Issuer.deceased.sentences), style: "alert")
             }
         }
+        let visit = try await reader.visitTime(
+            of: patient.row, nowMs: Int64(clamping: ledger.nowMs))
         let form = Form(
             localized("Prescribe"),
             action: "/prescribe/\(patient.row.fhirID)" + (former?.query ?? ""),
-            fields: await fields(former), button: localized("Review"), cancel: chart)
+            fields: visit.asking(before: await fields(former)), button: localized("Review"),
+            cancel: chart)
         return try await answer(form: form) { values in
             guard values["back"] == nil else { return await page(form: form, draft: values) }
+            let time = try visit.entryTime(values)
             let item = try await BasketPrescription(
-                draft(values, Dosage(values), patient, former), after: [], self)
+                draft(values, Dosage(values), patient, former, at: time), after: [], self)
             guard item.isSignable else { return try await review(item, values, form) }
             return .saved(next: try await item.save())
         }

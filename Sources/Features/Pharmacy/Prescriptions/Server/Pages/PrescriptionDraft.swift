@@ -5,8 +5,6 @@ import Terminology
 
 /// A prescription between its form and its record.
 extension PrescriptionHandler {
-    /// As for a private prescription in Germany.
-    static let validityMs = Duration.days(90).signedMs
     /// How far the ledger's clock may be behind this node's.
     static let skewMs = Duration.minutes(1).ms
 
@@ -18,21 +16,26 @@ extension PrescriptionHandler {
 
     func draft(
         _ values: FormValues, _ dosage: Dosage, _ patient: StoredVersion,
-        _ former: FormerPrescription?
+        _ former: FormerPrescription?, at time: EntryTime
     ) throws -> Draft {
         let (quantity, usage, needed) = try quantities(values, dosage)
         if let until = values["until"], until < FHIRTime.date(Int64(clamping: ledger.nowMs)) {
             throw FormError("until", localized("Enter today or a later day."))
         }
+        if values["endless"] != nil, values["until"] != nil {
+            throw FormError("until", localized("Clear this, or No end date."))
+        }
+        let unit = Self.unit(in: values, usage)
+        let lastingDays = dosage.isAsNeeded ? nil : Self.days(of: quantity, unit, usage)
+        let plan = try TreatmentPlan(dosage, values, lastingDays: lastingDays, former: former)
         let windowMs = records.committer.windowMaxMs
         var random = SystemRandomNumberGenerator()
         var draft = Draft(
-            values: values, quantity: quantity, dosage: dosage, usage: usage, needed: needed,
-            patient: patient,
-            former: former,
+            values: values, quantity: quantity, unit: unit, plan: plan, usage: usage,
+            needed: needed, patient: patient, former: former, time: time,
             seed: .sha256(Identifier(using: &random).bytes + Identifier(using: &random).bytes),
             atMs: ledger.nowMs)
-        draft.more.add("encounter", try reader.openVisit(of: patient.row))
+        draft.more.add("encounter", time.encounter)
         if let seed = values["seed"].flatMap({ Digest(hex: $0) }),
             let atMs = values["at"].flatMap({ UInt64($0) }), atMs <= ledger.nowMs,
             ledger.nowMs - atMs + Self.skewMs < windowMs
@@ -51,10 +54,7 @@ extension PrescriptionHandler {
         let usage = try SafetyHandler(context).formulary().usage(
             of: ProposedMedicine(text: values["medication"] ?? "", dose: dosage.text))
         let needed = dosage.days.flatMap { usage?.quantity(days: $0) }.flatMap { Amount(text: $0) }
-        guard
-            let quantity = typed.isEmpty && values["repeats"] ?? "0" == "0"
-                ? needed : Amount(typed: typed)
-        else {
+        guard let quantity = typed.isEmpty ? needed : Amount(typed: typed) else {
             throw FormError(
                 "quantity",
                 DecimalText.ambiguity(typed)
@@ -66,16 +66,39 @@ extension PrescriptionHandler {
         return (quantity, usage, needed)
     }
 
+    private static func unit(in values: FormValues, _ usage: MedicineUsage?) -> String? {
+        if values["quantity"] == nil { return usage?.unit }
+        let names = Language.offered.map {
+            Language.$current.withValue($0) { translatedTerm(usualUnit) }
+        }
+        return values["unit"].map { names.contains($0) ? usualUnit : $0 }
+    }
+
+    /// How long a quantity lasts; `nil` unless the directions use it up regularly, in its unit.
+    private static func days(of quantity: Amount, _ unit: String?, _ usage: MedicineUsage?) -> Int?
+    {
+        // Whole weeks, so that nothing is rounded for a weekly medicine.
+        let sampleDays = 28
+        guard let usage, let text = usage.quantity(days: sampleDays), let used = Amount(text: text)
+        else { return nil }
+        let units: Set<String> = [unit ?? usualUnit, usage.unit]
+        guard units.count == 1 || units == ["tablets", "capsules"] else { return nil }
+        return max(1, Int(clamping: quantity.thousandths * UInt64(sampleDays) / used.thousandths))
+    }
+
     struct Draft {
         let values: FormValues
         let quantity: Amount
-        let dosage: Dosage
+        let unit: String?
+        let plan: TreatmentPlan
         let usage: MedicineUsage?
-        /// For the whole course.
+        /// For the duration that was entered.
         let needed: Amount?
         let patient: StoredVersion
         let former: FormerPrescription?
+        let time: EntryTime
         var seed: Digest
+        /// The time of its signature.
         var atMs: UInt64
         /// Whether seed and time are those of a recent review.
         var isReviewed = false
@@ -92,53 +115,72 @@ extension PrescriptionHandler {
             }
         }
 
-        var unit: String? {
-            if values["quantity"] == nil { return usage?.unit }
-            let usual = PrescriptionHandler.usualUnit
-            let names = Language.offered.map {
-                Language.$current.withValue($0) { translatedTerm(usual) }
-            }
-            return values["unit"].map { names.contains($0) ? usual : $0 }
+        /// The time of its visit, if that was on an earlier day.
+        var writtenMs: Int64 { time.isPast ? time.ms : Int64(clamping: atMs) }
+
+        /// The start of the prescription that it replaces, if that is still to come.
+        var deferredMs: Int64? {
+            let startMs = former?.entry.startMs ?? .min
+            return startMs > Int64(clamping: atMs) && former?.order.isEnded == false ? startMs : nil
         }
 
-        /// The validity ends with the course at the latest: safety checks ignore a finished course,
-        /// so it must not be dispensed either.
-        var until: String? {
-            let end = dosage.endMs(startMs: Int64(clamping: atMs)).map { FHIRTime.date($0) }
-            return [values["until"], end].compactMap(\.self).min()
+        var startMs: Int64 { deferredMs ?? writtenMs }
+        var until: String? { plan.lastDay(values, startMs: startMs) }
+
+        /// The ledger reads its days in UTC, where the clinic's today may not have begun.
+        var validity: JSONObject {
+            let first = time.isPast ? time.day : FHIRTime.date(writtenMs)
+            return JSONObject(["start": first, "end": until])
         }
+    }
+
+    /// What an earlier submission of the same review has stored.
+    func savedRow(of draft: Draft) throws -> VersionRow? {
+        let key = TokenMatch.exact(system: Self.draftSystem, code: draft.key)
+        let query = IndexQuery(
+            type: "MedicationRequest", clauses: [.token(parameter: "identifier", anyOf: [key])],
+            limit: 1)
+        return try records.index.rows(query, in: .whole).first?.row
     }
 
     func content(_ draft: Draft) async throws -> [UInt8] {
         let values = draft.values
-        let atMs = Int64(clamping: draft.atMs)
+        let plan = draft.plan
         let former = draft.former
         let same = former?.medicine == values["medication"] ? former : nil
         let medicine =
             try same?.concept.map { JSONObject(copying: $0) }
             ?? node.terms.term("medication", .medicine, in: values)?.concept
         let author = try await author().parsed()
+        let dosage = plan.dosage.json(startMs: draft.startMs, isDeferred: draft.deferredMs != nil)
+        let supply = plan.statedSupplyDays.map { days in
+            JSONObject([
+                "value": days, "unit": "days", "system": "http://unitsofmeasure.org", "code": "d",
+            ])
+        }
         var order = JSONObject([
             "resourceType": "MedicationRequest",
             "meta": AlertOverride.meta(former?.source.found.data.sensitivity.codes ?? []),
             "identifier": [JSONObject.identifier(Self.draftSystem, draft.key)],
             "status": "active", "intent": "order", "medicationCodeableConcept": medicine,
             "subject": JSONObject.reference(draft.patient.row.reference),
-            "authoredOn": Instant.format(atMs),
+            "authoredOn": draft.time.isPast ? draft.time.text : Instant.format(draft.writtenMs),
             "requester": author.setting([
                 "display": author["display"]?.string ?? values["prescriber"]
             ]),
             "reasonCode": values["reason"].map { [JSONObject(["text": $0])] },
-            "dosageInstruction": [draft.dosage.json(startMs: atMs)],
+            "courseOfTherapyType": plan.kind?.concept, "dosageInstruction": [dosage],
             "substitution": same?.order.json["substitution"],
             "priorPrescription": former.map { JSONObject.reference($0.row.reference) },
             "dispenseRequest": JSONObject([
-                "validityPeriod": JSONObject(["start": FHIRTime.date(atMs), "end": draft.until]),
+                "validityPeriod": draft.validity,
                 "numberOfRepeatsAllowed": values["repeats"].flatMap { Int($0) },
                 "quantity": JSONObject(["value": draft.quantity, "unit": draft.unit]),
+                "expectedSupplyDuration": supply,
             ]),
         ])
-        for (name, value) in draft.more.members { order[name] = value }
+        let kept = try former.map { try continuation(of: $0, by: draft) } ?? JSONObject()
+        for (name, value) in kept.members + draft.more.members { order[name] = value }
         return order.bytes
     }
 
@@ -169,15 +211,21 @@ extension PrescriptionHandler {
 
     /// What a review passes on to the signature, and what it asks.
     func signingFields(_ draft: Draft, _ report: SafetyReport) async throws -> [Field] {
-        let hidden: [(String, String)] = [
+        var hidden: [(String, String)] = [
             ("seed", "\(draft.seed)"), ("at", "\(draft.atMs)"), ("stamp", ""),
             ("intent", "\(try await intent(draft))"),
         ]
-        let checked = Field(
-            "checked", localized("I have checked this medicine myself"), .checkbox, isRequired: true
-        )
-        return hidden.map { Field($0, "", .hidden, initial: $1) }
-            + (report.recognised ? [] : [checked]) + OpenAlerts(report).fields
+        if let former = draft.former { hidden.append(("replaces", "\(former.row.version)")) }
+        var fields = hidden.map { Field($0, "", .hidden, initial: $1) }
+        if draft.former?.stop != nil {
+            let label = localized("Prescribe it again, although it was stopped")
+            fields.append(Field("restart", label, .checkbox, isRequired: true))
+        }
+        if !report.recognised {
+            let label = localized("I have checked this medicine myself")
+            fields.append(Field("checked", label, .checkbox, isRequired: true))
+        }
+        return fields + OpenAlerts(report).fields
     }
 
     /// Each step can be repeated, and the token comes last.
@@ -201,14 +249,18 @@ extension PrescriptionHandler {
             base: call.serverBase, reader: reader)
         // A check now would find the prescription that this one is about to replace.
         request.isReviewed = true
-        let outcome = try await records.create(
-            type: "MedicationRequest", body: try await content(draft), request)
-        guard let row = outcome.row, let source = try await issuer.source(row.record) else {
+        let saved: VersionRow?
+        if let former = draft.former {
+            saved = try await replace(former, by: draft, request)
+        } else {
+            let body = try await content(draft)
+            saved = try await records.create(type: "MedicationRequest", body: body, request).row
+        }
+        guard let row = saved, let source = try await issuer.source(row.record) else {
             throw NodeError(.gone, "this prescription is no longer here")
         }
         let reason = open.reason(in: draft.values.override)
         if let reason { try await override(open, of: source, reason: reason) }
-        if let former = draft.former { try await end(former, reason: draft.values["changeReason"]) }
         try await issuer.synchronize(
             row.record, issuing: !source.isEnded && (open.isEmpty || reason != nil))
         return row
