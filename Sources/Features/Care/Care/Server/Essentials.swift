@@ -31,16 +31,13 @@ struct Essentials {
     ///   - chosen: the references of the records that the writer has attached.
     ///   - withMedicines: whether the writer has left the other medicines in.
     init(
-        of patient: CareRecord, chosen: [String] = [], withMedicines: Bool = true,
+        of patient: CareRecord, chosen: [String], withMedicines: Bool,
         _ care: CareReader
     ) async throws {
         let record = patient.stored.row.record
         let list = try await MedicationList(of: record, in: care.reader)
         let found = try await PatientHistory(of: record, care.reader).allergies()
-        gaps = try await care.reader.missing.members(asking: record).map { translated($0.sentence) }
-        if !list.unread.isEmpty || !found.unread.isEmpty || care.reader.withheldCopies != nil {
-            gaps.append(localized("Some records cannot be read at the moment."))
-        }
+        gaps = try await Self.gaps(about: record, unread: list.unread + found.unread, care)
         for allergy in try found.versions.map({ try CareRecord($0) }) {
             try allergies.add(Self.words(allergy), allergy.stored, chosen: chosen, care)
         }
@@ -58,6 +55,19 @@ struct Essentials {
         }
     }
 
+    /// A letter always says this, since an objection hides records from the writer without a trace.
+    static var scope: String { localized("Only the records that the writer may read are listed.") }
+
+    /// Why a letter about a Patient may lack something, as sentences.
+    static func gaps(about patient: Identifier, unread: [VersionRow], _ care: CareReader)
+        async throws -> [String]
+    {
+        let missing = try await care.reader.missing.members(asking: patient)
+        let isWhole = unread.isEmpty && care.reader.withheldCopies == nil
+        return missing.map { translated($0.sentence) }
+            + (isWhole ? [] : [localized("Some records cannot be read at the moment.")])
+    }
+
     /// Whether a record is a current allergy or medicine, and so is listed or said to be withheld.
     static func lists(_ record: CareRecord, nowMs: Int64) -> Bool {
         if record.type == "AllergyIntolerance" {
@@ -67,7 +77,7 @@ struct Essentials {
             && MedicationState(record.json, nowMs: nowMs).isCurrent
     }
 
-    private static func words(_ allergy: CareRecord) -> String {
+    static func words(_ allergy: CareRecord) -> String {
         let reactions = allergy.json.items("reaction").flatMap { $0.items("manifestation") }
         let risk = allergy.json["criticality"]?.string == "high" ? localized("high risk") : nil
         let parts = [allergy.reading.shownTitle, risk] + reactions.map(\.concept)
@@ -91,16 +101,18 @@ struct Essentials {
                 }
             }
         }
-        let scope = localized("Only the records that the writer may read are listed.")
-        // Always, since an objection hides records from the writer without a trace.
-        html.paragraph((gaps + [scope]).joined(separator: " "), style: "quiet")
+        html.paragraph((gaps + [Self.scope]).joined(separator: " "), style: "quiet")
     }
 
     /// For the screen, before the letter is printed.
     ///
     /// - Parameter others: further records that the letter leaves out.
-    func writeMissing(with others: [String] = [], _ html: inout HTML) {
-        let missing = (allergies.withheld + medicines.withheld + others).joined(separator: "; ")
+    func writeMissing(with others: [String], _ html: inout HTML) {
+        Self.write(withheld: allergies.withheld + medicines.withheld + others, gaps: gaps, &html)
+    }
+
+    static func write(withheld: [String], gaps: [String], _ html: inout HTML) {
+        let missing = withheld.joined(separator: "; ")
         if !missing.isEmpty {
             html.paragraph(localized("Not printed: \(missing)."), style: "alert")
         }

@@ -13,6 +13,7 @@ struct PatientSections: CareHandler {
         "death": (.administration, nil),
         "details": (.administration, nil), "invoice": (.administration, nil), "bed": (.visits, nil),
         "certificate": (.visits, nil), "round": (.medication, nil),
+        "reconcile": (.medication, nil),
     ]
 
     /// On a copy, the forms are those of this member's record of the patient, or registration.
@@ -57,9 +58,8 @@ struct PatientSections: CareHandler {
                     return PatientAction(
                         localized(key: form.label), form.path(patient.id), group: group, rank: rank)
                 }
-                let close = StatusChange.visit
-                return PatientAction(
-                    localized(key: close.label), close.path(visit.id), group: group, rank: rank)
+                let close = StatusChange.visit.button(for: visit)
+                return PatientAction(close.label, close.path, group: group, rank: rank)
             }
     }
 
@@ -69,8 +69,11 @@ struct PatientSections: CareHandler {
     {
         switch form.name {
         // These are on the appointment, or on the medication list.
-        case "move", "medicine", "stop", "vaccination": false
-        case "round": visit?.isStay == true
+        case "move", "medicine", "stop", "hold", "resume", "vaccination": false
+        // The round and the inbox lead there.
+        case "omitted": false
+        case "round", "reconcile": visit?.isStay == true
+        case "visit" where visit?.isStay == true: care.may(CareRoles.clinicians)
         // Every visit's summary has it too.
         case "certificate": visit != nil && !patient.isDeceased
         case "appointment", "plan": !patient.isDeceased
@@ -165,8 +168,8 @@ struct PatientSections: CareHandler {
                 if let page { html.linkButton(localized("Open and print"), page, isPrimary: true) }
                 if let meeting { html.meetingButton(meeting) }
                 keep(record, &html)
-                if let change {
-                    html.linkButton(localized(key: change.label), change.path(record.id))
+                if let button = change?.button(for: record) {
+                    html.linkButton(button.label, button.path)
                 }
                 if let list {
                     html.linkButton(

@@ -6,18 +6,6 @@ struct VisitPage: CareHandler {
 
     private static let visitsMax = 20
 
-    private static var visitParts: [(type: String, title: String)] {
-        [
-            ("Observation", localized("Vital signs and results")),
-            ("DiagnosticReport", localized("Reports")),
-            ("DocumentReference", localized("Notes")),
-            ("Condition", localized("Diagnoses")),
-            ("MedicationRequest", localized("Prescriptions")),
-            ("ServiceRequest", localized("Orders and referrals")),
-            ("Procedure", localized("Procedures")),
-        ]
-    }
-
     func layout(for patient: CareRecord) async throws -> ChartLayout {
         var layout = ChartLayout()
         guard care.may(CareRoles.clinicians) else { return layout }
@@ -68,39 +56,16 @@ struct VisitPage: CareHandler {
     func visitPage() async throws -> Response {
         try requireNoQuery()
         let visit = try await care.read("Encounter", call.resourceID(0))
-        var parts = [(title: String, lines: [PageSection])]()
-        var list = [MedicationEntry]()
-        var ids = [visit.patientID]
-        var local = CareRecord?.none
-        var essentials: Essentials?
-        var isSensitive = visit.isSensitive
-        if let patient = try await care.patient(of: visit) {
-            let all = try await MedicationList(
-                of: patient.stored.row.record, in: reader, withPast: true)
-            list = all.current + all.past
-            ids = try reader.combined(patient.stored.row.record).ids
-            local = try await care.localPatient(for: patient)
-            essentials = try await Essentials(of: patient, care)
+        guard let patient = try await care.patient(of: visit) else {
+            throw NodeError(.notFound, "this visit has no patient whom you may read")
         }
-        for (type, title) in Self.visitParts {
-            var found = try await care.search(
-                type, [("encounter", visit.reference)], atMost: CareReader.listMax)
-            let isCut = found.count == CareReader.listMax
-            for diagnosis in type == "Condition" ? visit.json.items("diagnosis") : [] {
-                guard let known = try await care.resolve(diagnosis.reference("condition")?.literal),
-                    !found.contains(where: { $0.id == known.id })
-                else { continue }
-                found.append(known)
-            }
-            found.removeAll { !$0.json.counts && !isProhibition($0) || !ids.contains($0.patientID) }
-            if type == "DiagnosticReport" { found.removeAll { !$0.json.statesFinding } }
-            if found.contains(where: \.isSensitive) { isSensitive = true }
-            var lines = found.map { entry($0, list) }
-            if isCut {
-                lines.append { $0.paragraph(localized("The timeline has more."), style: "alert") }
-            }
-            if !lines.isEmpty { parts.append((title, lines)) }
-        }
+        let local = try await care.localPatient(for: patient)
+        var summary = try await VisitSummary(of: visit, about: patient, withNotes: true, care)
+        let withheld = try await summary.withhold(allowing: [], keepsOwn: true)
+        let isSensitive =
+            visit.isSensitive || summary.sections.contains { $0.lines.contains(where: Self.isSensitive) }
+        let sections = try summary.sections.filter { !$0.isEmpty }.map { try section($0) }
+        let gaps = summary.gaps
         let facts = [
             (localized("Started"), LocalTime.words(visit.reading.time.start)),
             (localized("Ended", context: "time"), LocalTime.words(visit.reading.time.end)),
@@ -117,23 +82,18 @@ struct VisitPage: CareHandler {
                 html.paragraph(
                     localized("You may not read all records of this visit."), style: "alert")
             }
-            for part in parts {
-                html.element("section") { html in
-                    html.element("h3", part.title)
-                    for write in part.lines { write(&html) }
-                }
-            }
-            essentials?.write(&html)
+            for write in sections { write(&html) }
+            html.paragraph((gaps + [Essentials.scope]).joined(separator: " "), style: "quiet")
         }
         return await page(title: visit.shownTitle) { html in
             nextSteps(for: local, isSensitive: isSensitive, &html)
-            essentials?.writeMissing(&html)
+            Essentials.write(withheld: withheld, gaps: gaps, &html)
             sheet(&html)
         }
     }
 
-    private func isProhibition(_ record: CareRecord) -> Bool {
-        record.json.isNegated && RecordStatus.openOrder.contains(record.reading.state ?? "")
+    private static func isSensitive(_ line: SummaryLine) -> Bool {
+        line.sources.contains { !$0.sidecar.sensitivity.isEmpty }
     }
 
     private func nextSteps(for patient: CareRecord?, isSensitive: Bool, _ html: inout HTML) {
@@ -153,35 +113,43 @@ struct VisitPage: CareHandler {
         }
     }
 
-    private func entry(_ record: CareRecord, _ medicines: [MedicationEntry]) -> PageSection {
-        var title = record.reading.shownTitle
-        var path = "\(record.chartPath ?? "")#\(record.reference)"
-        var detail = record.reading.ending(nowMs: nowMs).map(translated)
-        switch record.type {
-        case "Observation", "DiagnosticReport":
-            detail = line(
-                record.reading.finding.map(QuantityView.plain),
-                record.reading.state == "final" ? nil : record.reading.state.map(translatedTerm))
-        case "Condition": title = record.reading.diagnosisTitle
-        case "DocumentReference":
-            detail = line(detail, record.json.references("author").first?.display)
-        case "MedicationRequest":
-            let entry = medicines.first { $0.stored.row.record == record.stored.row.record }
-            title = entry?.title ?? title
-            detail = entry?.detail ?? record.reading.state.map(translatedTerm)
-            if !record.isCopy, care.may(CareRoles.doctors),
-                record.json["dispenseRequest"]?["quantity"] != nil
-            {
-                path = "/prescriptions/\(record.id)"
-            }
-        default: break
+    private func section(_ section: SummarySection) throws -> PageSection {
+        let entries = try section.lines.map { try entry($0) }
+        // Paper must not seem to list all of her medicines.
+        let hidesMedicine = section.lines.contains {
+            MedicationList.types.contains($0.stored.row.type) && Self.isSensitive($0)
         }
         return { html in
-            html.element("div", [("class", record.isSensitive ? "entry sensitive" : "entry")]) {
+            html.element("section") { html in
+                html.element("h3", section.title)
+                for write in entries { write(&html) }
+                for note in section.notes { html.paragraph(note, style: "entry remark") }
+                guard hidesMedicine else { return }
+                html.paragraph(
+                    localized("Some are withheld. Ask the patient."), style: "entry remark instead")
+            }
+        }
+    }
+
+    private func entry(_ told: SummaryLine) throws -> PageSection {
+        let record = try CareRecord(told.stored)
+        var path = "\(record.chartPath ?? "")#\(record.reference)"
+        if record.type == "MedicationRequest", !record.isCopy, care.may(CareRoles.doctors),
+            record.json["dispenseRequest"]?["quantity"] != nil
+        {
+            path = "/prescriptions/\(record.id)"
+        }
+        // A discharge letter would repeat the whole summary.
+        let isLetter = record.json.identifiers.contains { $0.system == VisitSummary.letterSystem }
+        if isLetter { path = "/care/documents/\(record.id)" }
+        return { [path] html in
+            html.element("div", [("class", Self.isSensitive(told) ? "entry sensitive" : "entry")]) {
                 html in
-                html.link(title, path)
-                html.element("span", detail ?? "")
-                for note in record.notes { html.paragraph(note, style: "typed note") }
+                html.link(told.title, path)
+                html.element("span", told.detail)
+                for note in isLetter ? [] : record.notes {
+                    html.paragraph(note, style: "typed note")
+                }
             }
         }
     }

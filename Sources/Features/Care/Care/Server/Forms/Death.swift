@@ -15,31 +15,40 @@ extension EntryForm {
             return chart.isDeceased ? [date, mistake] : [date]
         },
         entries: { chart, values in
-            let patient = chart.patient
-            var died: String?
             if chart.isDeceased, values["alive"] != nil {
                 chart.confirm([
                     localized("Prescriptions that the death ended must be written again.")
                 ])
-            } else if let day = try chart.day("died", values) {
-                died = day
-                chart.confirm([
-                    localized(
-                        """
-                        This records that \(patient.name) died on \(Local.date(day)), and ends \
-                        their open prescriptions here for good.
-                        """
-                    )
-                ])
-            } else {
+                return [chart.settingDeath(nil)]
+            }
+            guard let day = try chart.day("died", values) else {
                 throw FormError("died", localized("Enter the date, or tick the box below."))
             }
-            let changed = patient.json.setting(["deceasedBoolean": nil, "deceasedDateTime": died])
-            return [.updating(patient.reference, with: changed, etag: patient.stored.row.etag)]
+            return [chart.recordingDeath(day)]
         })
 }
 
 extension Chart {
     /// The form changes only this Patient, whatever a linked one says.
     fileprivate var isDeceased: Bool { Death(of: patient.json) != nil }
+
+    /// The entry that records her death, once it is confirmed.
+    ///
+    /// - Parameter time: a FHIR date or dateTime.
+    func recordingDeath(_ time: String) -> JSONObject {
+        confirm([
+            localized(
+                """
+                This records that \(patient.name) died on \(Local.date(time)), and ends \
+                their open prescriptions here for good.
+                """
+            )
+        ])
+        return settingDeath(time)
+    }
+
+    fileprivate func settingDeath(_ time: String?) -> JSONObject {
+        let changed = patient.json.setting(["deceasedBoolean": nil, "deceasedDateTime": time])
+        return .updating(patient.reference, with: changed, etag: patient.stored.row.etag)
+    }
 }

@@ -21,17 +21,10 @@ struct StatusChange: Sendable {
         states: RecordReader.openVisitStates,
         fields: { [.time(localized("Ended", context: "time"))] },
         members: { handler, visit, values in
-            guard
-                !visit.isStay || visit.json["location"] == nil || handler.may(CareRoles.clinicians)
-            else {
-                throw FormError(
-                    nil, localized("A doctor or nurse discharges a patient from a bed."))
+            guard !visit.isStay else {
+                throw FormError(nil, localized("A doctor or nurse ends a stay, with Discharge."))
             }
-            let end = try handler.end(of: visit, values)
-            return JSONObject([
-                "status": "finished", "period": JSONObject(["end": end]),
-                "location": visit.locations(endingAt: end),
-            ])
+            return try handler.ending(visit, values)
         })
 
     static let appointment = StatusChange(
@@ -55,7 +48,7 @@ struct StatusChange: Sendable {
         })
 
     static let all = [
-        visit, appointment, noShow, discharge,
+        visit, appointment, noShow,
         StatusChange(
             name: "problems", type: "Condition", label: translatable("Resolve problem"),
             roles: CareRoles.doctors,
@@ -91,6 +84,13 @@ struct StatusChange: Sendable {
 
     func path(_ id: String) -> String { "/care/\(name)/\(id)" }
 
+    /// The button that leads to it. A stay is ended by its discharge instead.
+    func button(for record: CareRecord) -> (label: String, path: String) {
+        record.isStay
+            ? (localized("Discharge"), DischargePage.path(record.id))
+            : (localized(key: label), path(record.id))
+    }
+
     func applies(to record: CareRecord) -> Bool {
         record.type == type && !record.isCopy && record.reading.mistake == nil
             && states.contains(record.reading.state ?? "")
@@ -107,6 +107,15 @@ struct StatusChange: Sendable {
         try handler.requireNoQuery()
         let record = try await handler.read(type, try handler.call.resourceID(0))
         guard applies(to: record) else { throw Self.notOpen }
+        if record.isStay, handler.may(CareRoles.clinicians), handler.call.head.method != .post {
+            return .redirect(DischargePage.path(record.id))
+        }
+        var fields = self.fields()
+        if type == "Encounter",
+            let end = try VisitTime(record.stored, handler.records.index, nowMs: handler.nowMs).end
+        {
+            fields[0].initial = end
+        }
         let patient = try await handler.patient(of: record)
         let back = patient.map { "/patients/\($0.id)" } ?? "/home"
         // Worklists link here for an appointment, so this page also has the buttons for attending
@@ -115,7 +124,7 @@ struct StatusChange: Sendable {
         let label = localized(key: label)
         let form = Form(
             isAppointment ? localized("Appointment") : label, action: path(record.id),
-            fields: fields() + (type == "Appointment" ? [.version(of: record)] : []),
+            fields: fields + (type == "Appointment" ? [.version(of: record)] : []),
             button: label, cancel: isAppointment ? nil : back
         ) { html in
             let visit = line(record.visitTitle, LocalTime.words(record.reading.time.start))
@@ -172,8 +181,17 @@ extension CareReader {
         ]
     }
 
+    /// The JSON members that end a visit at the form's `time`.
+    func ending(_ visit: CareRecord, _ values: FormValues) throws -> JSONObject {
+        let time = try end(of: visit, values)
+        return JSONObject([
+            "status": "finished", "period": JSONObject(["end": time]),
+            "location": visit.locations(endingAt: time),
+        ])
+    }
+
     /// The form has no seconds, so a visit that ends in its first minute ends when it began.
-    fileprivate func end(of visit: CareRecord, _ values: FormValues) throws -> String? {
+    private func end(of visit: CareRecord, _ values: FormValues) throws -> String? {
         let text = try past("time", values)
         guard let start = LocalTime(visit.reading.time.start), let end = LocalTime(text),
             end.ms < start.ms

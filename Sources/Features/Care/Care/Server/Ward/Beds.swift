@@ -147,7 +147,7 @@ struct WardPages: CareHandler {
             (localized("Medication round"), EntryForm.round.path(patient.id)),
             (localized("Vital signs"), EntryForm.vitals.path(patient.id)),
             (localized("Transfer"), EntryForm.bed.path(patient.id)),
-            (localized("Discharge"), StatusChange.discharge.path(stay.id)),
+            (localized("Discharge"), DischargePage.path(stay.id)),
         ]
         return [
             .link(
@@ -250,40 +250,8 @@ extension EntryForm {
             let typed = FormValues(values.values.merging(["class": ["IMP"], "time": [now]]) { $1 })
             let stay = try await Visit.members(handler, typed, subject: chart.subject, start: now)
                 .adding(["location": [place]])
-            let ended = try chart.visit.map {
-                [try $0.changing(StatusChange.visit.members(handler, $0, typed))]
-            }
+            let end = FormValues(["time": [chart.visitTime.end ?? now]])
+            let ended = try chart.visit.map { [try $0.changing(handler.ending($0, end))] }
             return [.creating("Encounter", stay)] + (ended ?? [])
-        })
-}
-
-extension StatusChange {
-    private static var dispositions: [Field.Option] {
-        [
-            ("home", localized("Went home")), ("other-hcf", localized("To another facility")),
-            ("aadvice", localized("Left against advice")), ("exp", localized("Deceased")),
-        ]
-    }
-
-    static let discharge = StatusChange(
-        name: "stays", type: "Encounter", label: translatable("Discharge"),
-        roles: CareRoles.clinicians, states: visit.states, operation: "discharge",
-        fields: {
-            [
-                Field(
-                    "outcome", localized("Outcome"), .radio(dispositions), isRequired: true,
-                    hint: localized(
-                        "Discharge stops no medicine and records no death: do that in the chart."))
-            ] + visit.fields()
-        },
-        members: { handler, stay, values in
-            let outcome = values["outcome"].map {
-                JSONObject.coded(
-                    Systems.hl7("discharge-disposition"), $0,
-                    text: inEnglish { dispositions }.label(of: $0))
-            }
-            return try visit.members(handler, stay, values).adding([
-                "hospitalization": JSONObject(["dischargeDisposition": outcome])
-            ])
         })
 }

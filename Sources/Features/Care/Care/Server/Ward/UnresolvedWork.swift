@@ -1,0 +1,73 @@
+import CairnKit
+import Orders
+import Prescriptions
+
+/// What is still open when a patient is to leave, as far as the caller may read.
+struct UnresolvedWork {
+    private(set) var items: [(text: String, path: String?)] = []
+    /// Whether she has prescriptions or doses that the caller may not read.
+    let hasHidden: Bool
+
+    init(of stay: CareRecord, _ list: MedicationList, _ chart: Chart) async throws {
+        let care = chart.handler
+        let reader = care.reader
+        let patient = chart.patient
+        let record = patient.stored.row.record
+        let omitted = try await OmittedDoses.all(during: stay.stored, of: record, reader)
+        hasHidden = omitted.hasHidden
+        if hasHidden { add(PatientRound.hiddenNotice, nil) }
+        for doses in omitted.doses { add(doses.text, EntryForm.round.path(patient.id)) }
+        var isWhole = list.unread.isEmpty
+        for source in care.services.all((any ResultSource).self) {
+            let critical = try await source.unacknowledgedCritical(ofPatient: record, reader)
+            isWhole = isWhole && critical.isComplete
+            for (stored, path) in critical.results {
+                let reading = try CareRecord(stored).reading
+                let result = line(
+                    reading.shownTitle, reading.finding, LocalTime.words(reading.time.start))
+                add(localized("Critical result, not yet acknowledged.") + " " + result, path)
+            }
+        }
+        if let score = try await PatientQueue(care: care).triage(stay), score.isUrgent {
+            let when = Local.minute(score.takenMs)
+            add(line(localized("Early warning"), translated(score.text), when), stay.chartPath)
+        }
+        let scope = try await VisitScope(stay.stored, of: record, reader)
+        for pending in try await reader.orders.pending(in: scope) {
+            add(pending.text, "/patients/\(patient.id)#\(pending.stored.row.reference)")
+        }
+        let subjects = try reader.combined(record).subjects
+        let orders = list.current.filter { $0.isPrescription && !$0.isCopy }.map(\.stored.row)
+        let alerts = try await OrderAlerts(of: orders, about: subjects, reader.access)
+        let medicines = MedicationPage.medicinesPath(patient.id)
+        for entry in list.current {
+            if try alerts.hasAlert(entry.stored.row.record, for: reader) {
+                add(line(entry.title, localized("Open safety alert")), medicines)
+            }
+            if entry.isOnHold || entry.awaitsReview || !entry.isCopy && entry.reportedStop != nil {
+                let reason = entry.json["statusReason"]?.concept
+                add(line(entry.title, entry.caveat.map(translated), reason), medicines)
+            }
+        }
+        for subject in subjects {
+            for draft in try await care.service.drafts.all(ofSubject: subject) {
+                let author = await care.name(of: draft.value.author, isOwn: false)
+                add(line(localized("Unsigned draft"), author), stay.chartPath)
+            }
+        }
+        if !isWhole { add(localized("Some records cannot be read at the moment."), nil) }
+    }
+
+    private mutating func add(_ text: String, _ path: String?) { items.append((text, path)) }
+
+    /// For a confirmation, which is asked again if something is added.
+    var warnings: [String] { items.map { localized("Unresolved: \($0.text)") } }
+
+    func write(_ html: inout HTML) {
+        html.section(localized("Unresolved"), id: "unresolved") { html in
+            html.worklist(
+                items.map { WorkItem($0.text, path: $0.path) },
+                empty: localized("None in the records that you can read."))
+        }
+    }
+}
