@@ -60,7 +60,8 @@ import Testing
             #expect(
                 try await clinic.clerk.post("/care/visits/\(stay)", form: ["time": moment()]).status
                     == 422)
-            try await nurse.save("/care/stays/\(stay)", ["outcome": "home", "time": moment()])
+            try await nurse.confirm(
+                "/care/stays/\(stay)", ["outcome": "home", "time": moment()], "Unresolved: ")
             #expect(try await nurse.get("/care/ward").shows("Free beds: 1 of 2"))
             try await clinic.site.put(
                 "Encounter", "e",

@@ -30,7 +30,7 @@ extension Story {
             ["name": "All", "with": "Condition?", "without": "Immunization?", "months": "1"])
         paths += [
             recall, "/care/invoices/\(invoice.id)", "/care/visits/\(visit)/summary",
-            "/care/stays/\(visit)", "/care/no-shows/\(booked)",
+            "/care/stays/\(visit)", "\(chart)/reconcile", "/care/no-shows/\(booked)",
             "/care/documents/\(try await newest("DocumentReference").id)", "/care/book?q=Reed",
             "/patients/\(ada)/appointments", "/patients/\(ada)/new-message",
         ]

@@ -28,6 +28,6 @@ extension ClinicArea {
 extension CareFeature {
     static let areas: [any ClinicArea.Type] = [
         DeskArea.self, ConsultationArea.self, CashArea.self, PreventionArea.self, WardArea.self,
-        ProfileArea.self,
+        DischargeArea.self, ProfileArea.self,
     ]
 }

@@ -2,6 +2,15 @@ import CairnKit
 import Orders
 import Prescriptions
 
+/// The reconciliation of medicines, and the end of a stay.
+enum DischargeArea: ClinicArea {
+    static let forms: [EntryForm] = [.reconcile]
+    static let endpoints: [Endpoint] = Endpoint.form(
+        DischargePage.path("{id}"), name: "discharge", permission: clinicians,
+        summary: "Ends a stay, reconciles its medicines and stores its letter."
+    ) { try await DischargePage($0).dischargePage() }.translated.inEmergencies
+}
+
 /// Ends a stay, together with the decisions on its medicines, its letter, and a death.
 struct DischargePage: CareHandler {
     let care: CareReader
@@ -22,8 +31,7 @@ struct DischargePage: CareHandler {
         guard StatusChange.visit.applies(to: stay), let patient = stay.patientID else {
             throw StatusChange.notOpen
         }
-        var chart = try await Chart(care, patient: patient)
-        chart.visit = stay
+        let chart = try await Chart(care, patient: patient, in: stay)
         let list = try await MedicationList(of: chart.patient.stored.row.record, in: reader)
         let unresolved = try await UnresolvedWork(of: stay, list, chart)
         let fields = [
@@ -41,12 +49,12 @@ struct DischargePage: CareHandler {
             localized("Discharge"), action: Self.path(stay.id),
             fields: try fields + chart.reconciliationFields(list) + letterFields,
             button: localized("Discharge"), cancel: "/patients/\(chart.patient.id)"
-        ) { [chart] html in
+        ) { html in
             html.element("p", line(stay.visitTitle, LocalTime.words(stay.reading.time.start)))
             unresolved.write(&html)
             chart.doubts.introduction?(&html)
         }
-        return try await answer(form: form) { [chart] values in
+        return try await answer(form: form) { values in
             let entries = try await entries(stay, list, unresolved, chart, values)
             let doubts = chart.doubts
             if let page = await confirmation(
@@ -77,7 +85,7 @@ struct DischargePage: CareHandler {
         var entries = [try stay.changing(ending)]
         var stopping = [Identifier: String]()
         var remarks = unresolved.hasHidden ? [localized("Some medicines are not listed.")] : []
-        if !unresolved.items.isEmpty { chart.confirm(unresolved.warnings) }
+        chart.confirm(unresolved.warnings)
         let isDeath = outcome == "exp"
         if isDeath {
             entries += try death(chart, values)

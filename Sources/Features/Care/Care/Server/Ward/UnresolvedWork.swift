@@ -4,7 +4,7 @@ import Prescriptions
 
 /// What is still open when a patient is to leave, as far as the caller may read.
 struct UnresolvedWork {
-    private(set) var items: [(text: String, path: String?)] = []
+    private var items: [(text: String, path: String?)] = []
     /// Whether she has prescriptions or doses that the caller may not read.
     let hasHidden: Bool
 
