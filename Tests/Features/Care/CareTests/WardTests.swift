@@ -60,6 +60,8 @@ import Testing
             #expect(
                 try await clinic.clerk.post("/care/visits/\(stay)", form: ["time": moment()]).status
                     == 422)
+            try await clinic.site.put(
+                "MedicationRequest", "paused", order.replacing("active", with: "on-hold"))
             try await nurse.confirm(
                 "/care/stays/\(stay)", ["outcome": "home", "time": moment()], "Unresolved: ")
             #expect(try await nurse.get("/care/ward").shows("Free beds: 1 of 2"))
@@ -84,10 +86,13 @@ import Testing
                 subject + #","status":"active","intent":"order","#
                     + #""medicationCodeableConcept":{"text":"Amoxicillin"}"#)
             let time = "&time=" + moment().replacing("+", with: "%2B")
-            func save(_ path: String, _ form: String) async throws {
-                let reply = try await nurse.send(
+            func post(_ path: String, _ form: String) async throws -> TestReply {
+                try await nurse.send(
                     "POST", path, body: Array((form + time).utf8),
                     type: "application/x-www-form-urlencoded", headers: spanish)
+            }
+            func save(_ path: String, _ form: String) async throws {
+                let reply = try await post(path, form)
                 #expect(reply.status == 204, "\(reply.text)")
             }
             try await save("/care/patients/41/round", "order-m-1.outcome=Refused")
@@ -98,7 +103,12 @@ import Testing
                 let page = try await nurse.get("/care/" + path, headers: spanish)
                 #expect(page.status == 200 && page.header("content-language") == "es", "\(path)")
             }
-            try await save("/care/stays/e", "outcome=home")
+            try await clinic.site.put(
+                "ServiceRequest", "open",
+                subject + #","status":"active","intent":"order","#
+                    + #""encounter":{"reference":"Encounter/e"}"#)
+            let box = try await post("/care/stays/e", "outcome=home").value("confirmed")
+            try await save("/care/stays/e", "outcome=home&confirmed=\(box)")
             #expect(try await nurse.get("/fhir/MedicationAdministration").shows("Refused"))
             #expect(try await nurse.get("/fhir/Encounter/e").shows("Went home"))
         }
