@@ -68,7 +68,8 @@ import Testing
         try await stay.order(
             "new", "Amlodipine 10 mg", "active",
             stay.encounter + #","priorPrescription":{"reference":"MedicationRequest/old"}"#)
-        try await stay.order("held", "Apixaban", "on-hold", earlier + #","statusReason":{"text":"Surgery"}"#)
+        try await stay.order(
+            "held", "Apixaban", "on-hold", earlier + #","statusReason":{"text":"Surgery"}"#)
         try await stay.order("begun", "Amoxicillin", "active", stay.encounter)
         try await stay.order("history", "Cetirizine", "stopped", earlier)
         for (value, minutes) in [("6.9", Int64(-50)), ("4.0", -10)] {
@@ -84,7 +85,8 @@ import Testing
             stay.encounter + #","status":"preliminary","code":{"text":"Blood culture"}"#)
         try await stay.put(
             "ServiceRequest", "urine",
-            stay.encounter + #","status":"active","intent":"order","code":{"text":"Urine culture"}"#)
+            stay.encounter + #","status":"active","intent":"order","code":{"text":"Urine culture"}"#
+        )
     }
 
     private func letterAndSummaryAgree(_ stay: Stay) async throws {
@@ -183,7 +185,8 @@ import Testing
         try await stay.takes("Bisoprolol")
         let time = moment(inMinutes: -5)
         try await doctor.confirm(stay.path, ["outcome": "exp", "time": time], "died on")
-        #expect(try await doctor.get("/fhir/Patient/\(stay.id)").json.at("deceasedDateTime") == time)
+        #expect(
+            try await doctor.get("/fhir/Patient/\(stay.id)").json.at("deceasedDateTime") == time)
         #expect(try await !stay.letter().contains("Medicines continued"))
     }
 }

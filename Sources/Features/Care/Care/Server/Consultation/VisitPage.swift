@@ -63,7 +63,8 @@ struct VisitPage: CareHandler {
         var summary = try await VisitSummary(of: visit, about: patient, withNotes: true, care)
         let withheld = try await summary.withhold(allowing: [], keepsOwn: true)
         let isSensitive =
-            visit.isSensitive || summary.sections.contains { $0.lines.contains(where: Self.isSensitive) }
+            visit.isSensitive
+            || summary.sections.contains { $0.lines.contains(where: Self.isSensitive) }
         let sections = try summary.sections.filter { !$0.isEmpty }.map { try section($0) }
         let gaps = summary.gaps
         let facts = [

@@ -47,7 +47,8 @@ struct VisitSummary {
         var sections = [
             SummarySection(localized("Notes"), notes),
             SummarySection(localized("Diagnoses"), diagnoses),
-            SummarySection(localized("Allergies"), warnings, notes: warnings.isEmpty ? unknown : []),
+            SummarySection(
+                localized("Allergies"), warnings, notes: warnings.isEmpty ? unknown : []),
         ]
         if list.current.isEmpty {
             sections.append(SummarySection(localized("Current medicines"), [], notes: unknown))
@@ -92,7 +93,8 @@ struct VisitSummary {
     ///   - allowed: the sensitivity classes that stay; `nil` for all.
     ///   - keepsOwn: whether the records that name the visit stay in any case.
     /// - Returns: each line that was removed, with the cause.
-    mutating func withhold(allowing allowed: Set<String>?, keepsOwn: Bool) async throws -> [String] {
+    mutating func withhold(allowing allowed: Set<String>?, keepsOwn: Bool) async throws -> [String]
+    {
         var withheld = [String]()
         for (place, section) in sections.enumerated() {
             var kept = [SummaryLine]()
@@ -101,7 +103,9 @@ struct VisitSummary {
                     kept.append(line)
                 } else if let barred = try line.sources.first(where: { try !care.mayPassOn($0) }) {
                     withheld.append(try care.withheld(line.text, barred))
-                } else if let allowed, try await !line.classes(in: care.records).isSubset(of: allowed) {
+                } else if let allowed,
+                    try await !line.classes(in: care.records).isSubset(of: allowed)
+                {
                     withheld.append(localized("\(line.text) (sensitive)"))
                 } else {
                     kept.append(line)

@@ -227,7 +227,12 @@ extension Chart {
             }.map {
                 localized("Another entry for \($0.title) stays current unless you tick it too.")
             })
-        let own = try await stopping(chosen.filter { !$0.isCopy }, values["reason"] ?? "")
+        return try await stop(chosen, reason: values["reason"] ?? "")
+    }
+
+    /// The entries that stop this member's medicines, and report another member's as stopped.
+    func stop(_ chosen: [MedicationEntry], reason: String) async throws -> [JSONObject] {
+        let own = try await stopping(chosen.filter { !$0.isCopy }, reason)
         return try own
             + chosen.compactMap { entry in
                 guard let origin = entry.stored.sidecar.origin else { return nil }
@@ -246,7 +251,7 @@ extension Chart {
                     JSONObject([
                         "meta": try meta([], from: entry), "status": "stopped",
                         "identifier": [key],
-                        "statusReason": JSONObject.texts(values["reason"]),
+                        "statusReason": JSONObject.texts(reason),
                         "medicationCodeableConcept": entry.json["medicationCodeableConcept"]
                             .map { JSONObject(copying: $0) } ?? .text(inEnglish { entry.title }),
                         "derivedFrom": [JSONObject.reference(entry.stored.row.reference)],

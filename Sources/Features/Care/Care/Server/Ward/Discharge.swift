@@ -92,7 +92,7 @@ struct DischargePage: CareHandler {
             for entry in list.current { stopping[entry.stored.row.record] = localized("Deceased") }
         } else {
             chart.confirmIfDeceased()
-            for stop in try chart.stops(list, values) {
+            for stop in try chart.stops(among: list, values) {
                 stopping[stop.entry.stored.row.record] = stop.reason
             }
             if !care.may(CareRoles.doctors) {

@@ -17,7 +17,8 @@ extension EntryForm {
         },
         entries: { chart, values in
             let care = chart.handler
-            let list = try await MedicationList(of: chart.patient.stored.row.record, in: care.reader)
+            let list = try await MedicationList(
+                of: chart.patient.stored.row.record, in: care.reader)
             guard list.unread.isEmpty else { throw CareReader.unreadable }
             try await care.requireSeen(list.current.map(\.stored.row), values)
             if care.may(CareRoles.doctors) { return try await chart.reconciling(list, values) }
@@ -39,22 +40,26 @@ extension Chart {
         introduce { html in
             html.section(localized("Current medicines"), id: "medicines") { html in
                 for text in listed { html.element("p", text) }
-                let who = listed.isEmpty ? nil : localized("A doctor decides which medicines continue.")
+                let who =
+                    listed.isEmpty ? nil : localized("A doctor decides which medicines continue.")
                 html.paragraph(line(who, Essentials.scope), style: "quiet")
                 html.buttonRow(localized("Medication list"), path)
             }
         }
-        return isDoctor ? try reconciliation.fields(source: MedicationPage(care: handler).source) : []
+        return isDoctor
+            ? try reconciliation.fields(source: MedicationPage(care: handler).source) : []
     }
 
-    func stops(_ list: MedicationList, _ values: FormValues) throws -> [MedicineReconciliation.Stop] {
+    func stops(among list: MedicationList, _ values: FormValues) throws -> [MedicineReconciliation
+        .Stop]
+    {
         handler.may(CareRoles.doctors) ? try MedicineReconciliation(list).stops(in: values) : []
     }
 
     /// The entries that carry out the decisions. Call it after all other calls of `confirm`.
     func reconciling(_ list: MedicationList, _ values: FormValues) async throws -> [JSONObject] {
         let isDoctor = handler.may(CareRoles.doctors)
-        let chosen = try stops(list, values)
+        let chosen = try stops(among: list, values)
         let review = try await MedicineReconciliation(list).review(
             after: chosen, decisions: isDoctor ? values : nil, for: patient.stored, handler.context)
         var entries = isDoctor ? [reconciliationRecord] + review.overrides : []
