@@ -58,6 +58,7 @@ extension Clinic {
             try await clinic.prescribeInVisit(
                 "f", "Sertraline 50 mg tablets", "50 mg once daily", more: label)
 
+            #expect(try await doctor.get("/care/visits/v/summary").shows("/prescriptions/a/sheet"))
             let page = try await doctor.get("/prescriptions/a/sheet")
             let (screen, sheets) = parts(of: page)
             let names = [

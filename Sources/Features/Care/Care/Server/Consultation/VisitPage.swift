@@ -86,8 +86,9 @@ struct VisitPage: CareHandler {
             for write in sections { write(&html) }
             html.paragraph((gaps + [Essentials.scope]).joined(separator: " "), style: "quiet")
         }
+        let paper = try prescriptionsPath(of: visit)
         return await page(title: visit.shownTitle) { html in
-            nextSteps(for: local, isSensitive: isSensitive, &html)
+            nextSteps(for: local, paper: paper, isSensitive: isSensitive, &html)
             Essentials.write(withheld: withheld, gaps: gaps, &html)
             sheet(&html)
         }
@@ -97,9 +98,22 @@ struct VisitPage: CareHandler {
         line.sources.contains { !$0.sidecar.sensitivity.isEmpty }
     }
 
-    private func nextSteps(for patient: CareRecord?, isSensitive: Bool, _ html: inout HTML) {
+    /// The sheet of a visit's prescriptions, if the caller may print any.
+    private func prescriptionsPath(of visit: CareRecord) throws -> String? {
+        guard care.may(CareRoles.doctors), !visit.isCopy else { return nil }
+        let row = visit.stored.row
+        let subjects = try records.index.subjects(of: row).compactMap(\.self)
+        let clauses: [IndexClause] = [.inVisit(row), .subject(anyOf: subjects), CopyMark.absent]
+        let first = try reader.find("MedicationRequest", clauses, limit: 1).first
+        return first.map { "/prescriptions/\($0.row.fhirID)/sheet" }
+    }
+
+    private func nextSteps(
+        for patient: CareRecord?, paper: String?, isSensitive: Bool, _ html: inout HTML
+    ) {
         html.element("div", [("class", "buttons")]) { html in
             html.linkButton(localized("Next patient"), "/home", isPrimary: true)
+            if let paper { html.linkButton(localized("Print prescriptions"), paper) }
             for form in [EntryForm.sickNote, .appointment, .referral] where care.may(form.roles) {
                 if let patient {
                     html.linkButton(localized(key: form.label), form.path(patient.id))
