@@ -145,6 +145,9 @@ package struct SafetyHandler: RouteHandler {
             all.recognised = all.recognised || report.recognised
             all.checkedAs = Set(all.checkedAs + report.checkedAs).sorted()
         }
+        if profile.allergies.isEmpty {
+            all.skip("Allergies: the records that you may read say nothing. Ask the patient.")
+        }
         all.alerts.sort { $0.severity.rank < $1.severity.rank }
         if services[FormularyStore.self].decisionSupport != nil {
             all.skip("The site's decision support service was not asked.")

@@ -50,8 +50,8 @@ extension Chart {
             ? try reconciliation.fields(source: MedicationPage(care: handler).source) : []
     }
 
-    func stops(among list: MedicationList, _ values: FormValues) throws -> [MedicineReconciliation
-        .Stop]
+    func stops(among list: MedicationList, _ values: FormValues) throws
+        -> [MedicineReconciliation.Stop]
     {
         handler.may(CareRoles.doctors) ? try MedicineReconciliation(list).stops(in: values) : []
     }
