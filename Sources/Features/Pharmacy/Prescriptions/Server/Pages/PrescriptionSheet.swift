@@ -10,11 +10,13 @@ struct PrescriptionSheet {
         let view: PrescriptionView
         let token: String
         let stored: StoredVersion
+        /// Its sensitivity classes, which matter only beside other medicines.
+        var classes: [String] = []
 
         /// The same for those that share a sheet. A prescriber signs only for their own, and a
         /// patient may want to take sensitive ones to another pharmacy.
         var sheetKey: [String] {
-            ["\(view.signature.person)", view.signature.name] + stored.sidecar.sensitivity.codes
+            ["\(view.signature.person)", view.signature.name] + classes
         }
 
         var day: String {

@@ -66,8 +66,12 @@ extension PrescriptionHandler {
                 do {
                     let own = try await prescription(stored, rechecks: true)
                     guard let obstacle = try obstacle(toPrinting: own) else {
+                        let named = try await records.medicine(of: stored)?.classes.codes ?? []
+                        let classes = Set(own.source.found.data.sensitivity.codes + named).sorted()
                         medicines.append(
-                            .init(view: own.view, token: own.source.token.text, stored: stored))
+                            PrescriptionSheet.Medicine(
+                                view: own.view, token: own.source.token.text, stored: stored,
+                                classes: classes))
                         continue
                     }
                     reason = obstacle
