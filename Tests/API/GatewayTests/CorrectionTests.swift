@@ -16,9 +16,11 @@ import Testing
             let late = try await User(.nurse, at: stage.server)
             let clerk = try await User(.registrationClerk, at: stage.server)
             #expect(try await stage.nurse.get("/fhir/Observation/k").status == 200)
+            let opened = try await stage.nurse.get(path).text
+            let seen = try #require(opened.firstMatch(of: /name="form-seen" value="([^"]+)"/))
             var fields = [
                 "valueQuantity-value": "6.50", "interpretation": "H", "note-0": "a", "note-1": "b",
-                "version": "1", "reason": markup,
+                "reason": markup,
             ]
             // A clerk may not know of results.
             #expect(try await clerk.post(path, fields).status == 404)
@@ -38,6 +40,7 @@ import Testing
             }
             // A form that was opened before the amendment overwrites nothing.
             fields["valueQuantity-value"] = "3.9"
+            fields["form-seen"] = String(seen.1)
             #expect(try await stage.nurse.post(path, fields).status == 409)
             let provenance = try await stage.text("Provenance?target=Observation/k")
             for part in [markup, "Lee Moss", "Observation/k/_history/2", #""total":1"#] {
@@ -65,7 +68,7 @@ import Testing
                     + #""valueQuantity":{"value":5.5,"unit":"mmol/L"}"#)
             for (flag, status) in [("H", 422), ("HH", 204)] {
                 let fields = [
-                    "valueQuantity-value": "7.5", "interpretation": flag, "version": "1",
+                    "valueQuantity-value": "7.5", "interpretation": flag,
                     "reason": "Typing error",
                 ]
                 let answer = try await stage.doctor.post("/corrections/Observation/k/amend", fields)
@@ -114,12 +117,12 @@ import Testing
                 if !members.isEmpty { try await stage.put(reference, members) }
                 let saved = try await stage.doctor.post(
                     "/corrections/\(reference)/amend",
-                    fields.merging(["version": "1", "reason": "Typo"]) { $1 })
+                    fields.merging(["reason": "Typo"]) { $1 })
                 #expect(saved.status == 204, "\(saved.text)")
                 let amended = try await stage.text(reference)
                 #expect(has.allSatisfy(amended.contains) && !amended.contains(lacks), "\(amended)")
                 let retracted = try await stage.doctor.post(
-                    "/corrections/\(reference)/error", ["version": "2", "reason": "Never so"])
+                    "/corrections/\(reference)/error", ["reason": "Never so"])
                 #expect(retracted.status == (members.isEmpty ? 422 : 204), "\(retracted.text)")
                 guard !members.isEmpty else { continue }
                 let text = try await stage.text(reference)
@@ -137,7 +140,7 @@ import Testing
                     + #""interpretation":[{"coding":[{"code":"AA"}]}],"valueInteger":8,"#
                     + #""component":[\#(part),\#(part)]"#)
             var fields = [
-                "component-0-valueInteger": "1", "component-1-valueInteger": "4", "version": "1",
+                "component-0-valueInteger": "1", "component-1-valueInteger": "4",
                 "valueInteger": "8", "interpretation": "AA", "reason": "Typo", "patient": "ben",
             ]
             for (action, name, value) in [
@@ -147,7 +150,6 @@ import Testing
                 #expect(try await stage.doctor.post(path, fields).status == 422)
                 fields[name] = value
                 #expect(try await stage.doctor.post(path, fields).status == 204)
-                fields["version"] = "2"
             }
         }
     }
@@ -189,7 +191,7 @@ import Testing
             #expect(form.contains(#"value="ben""#) && !form.contains(#"value="ada""#))
             #expect(form.contains("doctor of this critical result"))
             let moved = try await doctor.post(
-                path, ["patient": "ben", "version": "1", "reason": "Swapped tubes", "told": "yes"])
+                path, ["patient": "ben", "reason": "Swapped tubes", "told": "yes"])
             #expect(
                 moved.headers["location"] == "/patients/ben#DiagnosticReport/r", "\(moved.text)")
 
@@ -246,7 +248,7 @@ import Testing
 
             #expect(try await ada.post(path, ["text": "No blood was taken"]).status == 204)
             let retracted = try await doctor.post(
-                "/corrections/Observation/k/error", ["version": "1", "reason": "Test entry"])
+                "/corrections/Observation/k/error", ["reason": "Test entry"])
             #expect(retracted.status == 204, "\(retracted.text)")
             page = try await ada.get("/corrections").text
             #expect(page.contains("Marked as entered in error by") && !page.contains("Waiting"))

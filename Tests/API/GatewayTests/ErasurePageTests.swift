@@ -74,7 +74,7 @@ import Testing
             )
             // Its reason goes with it.
             _ = try await stage.doctor.post(
-                "/corrections/Condition/c/error", ["version": "1", "reason": "Never so"])
+                "/corrections/Condition/c/error", ["reason": "Never so"])
             let form = "/patients/ada/erasure?record=Condition/c"
             #expect(try await stage.ada.get(form).text.contains(CorrectionStage.escaped))
             #expect(

@@ -1,5 +1,5 @@
-/// An answer without what differs between any two servers: moments, ports, cursors, and ids that
-/// they draw. Each becomes one sign, whatever it is; all else stays.
+/// An answer without what differs between any two servers: moments, ports, cursors, the forms'
+/// tokens, and ids that they draw. Each becomes one sign, whatever it is; all else stays.
 enum Masked {
     static func text(_ bytes: some Sequence<UInt8>) -> String {
         let bytes = Array(bytes)
@@ -19,12 +19,14 @@ enum Masked {
         let first = bytes[place]
         let second = bytes[place + 1]
         if first == UInt8(ascii: "_") || first == UInt8(ascii: "u") { return true }
+        if first == UInt8(ascii: "-") { return second == UInt8(ascii: "s") }
         return isHex(first) && isHex(second) && isHex(bytes[place + 2])
     }
 
     /// How many bytes at the start are the server's own.
     private static func own(_ rest: ArraySlice<UInt8>) -> Int {
-        for lead in ["_cursor=", "127.0.0.1:", "127.0.0.1%3A"] where rest.starts(with: lead.utf8) {
+        let leads = ["_cursor=", "127.0.0.1:", "127.0.0.1%3A", "-seen\" value=\""]
+        for lead in leads where rest.starts(with: lead.utf8) {
             return lead.utf8.count + rest.dropFirst(lead.utf8.count).prefix(while: isWord).count
         }
         if rest.starts(with: "urn:uuid:".utf8) { return min(rest.count, 45) }

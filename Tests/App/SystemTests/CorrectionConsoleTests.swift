@@ -267,7 +267,7 @@ import Testing
         let own = "/corrections/MedicationRequest/m/error"
         try await Self.wait(for: "Never prescribed", at: own, stage.clinicDoctor)
         let retracted = try await stage.clinicDoctor.send(
-            "POST", own, Data("version=1&reason=Wrong+drug".utf8), type: form)
+            "POST", own, Data("reason=Wrong+drug".utf8), type: form)
         try #require(retracted.status == 204, "\(retracted)")
         let page = try await Self.wait(for: "Wrong drug", at: "/corrections", stage.patient)
         #expect(!page.contains("Waiting"))

@@ -88,8 +88,7 @@ import Testing
             let doctor = clinic.doctor
             let id = try await consult(clinic)
             try #require(try await dispense("Paracetamol", clinic).status < 300)
-            let version = try await doctor.get("/corrections/Encounter/\(id)/error")
-                .value("version")
+            let version = try await doctor.get("/fhir/Encounter/\(id)").json.at("meta.versionId") ?? ""
             let reply = try await doctor.post(
                 "/api/v1/corrections",
                 json: #"{"action":"error","record":"Encounter/\#(id)","version":\#(version),"#
@@ -118,7 +117,7 @@ import Testing
                     + #""encounter":{"reference":"Encounter/e"},"#
                     + #""medicationCodeableConcept":{"text":"Amoxicillin"}"#)
             let reply = try await clinic.clerk.post(
-                path, form: ["version": "1", "reason": "Wrong"])
+                path, form: ["reason": "Wrong"])
             #expect(reply.status == 403 && !reply.shows("Amoxicillin"))
         }
     }

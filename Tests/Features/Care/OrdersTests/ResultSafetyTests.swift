@@ -116,7 +116,7 @@ import Testing
     private func amend(_ stage: OrderStage, _ doctor: TestPerson) async throws {
         try await put("typo", #""valueQuantity":{"value":4,"unit":"mmol/L"}"#, stage)
         var form = [
-            "interpretation": "HH", "version": "1", "reason": "Typo",
+            "interpretation": "HH", "reason": "Typo",
             "effectiveDateTime": stage.now,
         ]
         let path = "/corrections/Observation/typo/amend"

@@ -164,7 +164,7 @@ private struct RequestStage {
         try await staff.wait(retraction, for: "Never had gout")
         try await expectLogged("di", readBy: staff)
         #expect(try await here.get("/patients/di/access-log").shows("received copies of requests"))
-        try await staff.save(retraction, ["version": "1", "reason": "Wrong chart"])
+        try await staff.save(retraction, ["reason": "Wrong chart"])
         try await here.wait("/corrections", for: "Wrong chart")
         try await network.eventually("the answered request's copy is gone") {
             _ = try await here.get("/corrections")

@@ -37,7 +37,7 @@ extension CorrectionHandler {
             fields = [Field("patient", "Right patient", .radio(patients), isRequired: true)]
             if try await corrector.isCritical() { fields.append(.criticalResult) }
         }
-        fields += [correction.reasonField, Field.version(row)]
+        fields.append(correction.reasonField)
         if correction == .amend, !requests.isEmpty {
             fields.append(
                 Field("answers", "This answers the patient's request", .checkbox, initial: "yes"))
@@ -47,7 +47,7 @@ extension CorrectionHandler {
             fields: fields, button: correction == .amend ? "Save amendment" : correction.action,
             cancel: heading.path, introduction: introduction)
         return try await answer(form: form) { values in
-            try corrector.requireNewest(values["version"].flatMap { UInt32($0) } ?? 0)
+            try await requireSeen([row], values)
             let left = corrector.visit?.left ?? []
             if let page = await confirmation(of: left, form, values, details: { _ in }) {
                 return page
@@ -145,11 +145,6 @@ extension Field {
     fileprivate static let criticalResult = Field(
         "told", "I have told the right patient's doctor of this critical result", .checkbox,
         isRequired: true)
-
-    /// The version that the form shows.
-    fileprivate static func version(_ row: VersionRow) -> Field {
-        Field("version", "Version", .hidden, isRequired: true, initial: "\(row.version)")
-    }
 }
 
 extension Correction {
