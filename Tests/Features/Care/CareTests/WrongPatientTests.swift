@@ -88,7 +88,8 @@ import Testing
             let doctor = clinic.doctor
             let id = try await consult(clinic)
             try #require(try await dispense("Paracetamol", clinic).status < 300)
-            let version = try await doctor.get("/fhir/Encounter/\(id)").json.at("meta.versionId") ?? ""
+            let version =
+                try await doctor.get("/fhir/Encounter/\(id)").json.at("meta.versionId") ?? ""
             let reply = try await doctor.post(
                 "/api/v1/corrections",
                 json: #"{"action":"error","record":"Encounter/\#(id)","version":\#(version),"#

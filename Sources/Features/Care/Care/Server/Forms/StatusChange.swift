@@ -124,7 +124,7 @@ struct StatusChange: Sendable {
         let label = localized(key: label)
         let form = Form(
             isAppointment ? localized("Appointment") : label, action: path(record.id),
-            fields: fields + (type == "Appointment" ? [.version(of: record)] : []),
+            fields: fields,
             button: label, cancel: isAppointment ? nil : back
         ) { html in
             let visit = line(record.visitTitle, LocalTime.words(record.reading.time.start))
@@ -140,18 +140,9 @@ struct StatusChange: Sendable {
         }
         return try await handler.answer(form: form) { values in
             let entry = try record.changing(try members(handler, record, values))
-            let warnings = await handler.changeWarnings(of: record, values)
-            if let page = await handler.confirmation(of: warnings, form, values) { return page }
             try await handler.save([entry], values, as: handler.reader)
             return .saved(next: back)
         }
-    }
-}
-
-extension Field {
-    /// The version of an appointment that the user saw.
-    static func version(of record: CareRecord, seen: String? = nil) -> Field {
-        Field("version", "", .hidden, initial: seen ?? "\(record.stored.row.version)")
     }
 }
 
@@ -169,18 +160,6 @@ extension CareRecord {
 }
 
 extension CareReader {
-    /// A warning if an appointment is no longer the one in the form's `Field.version`.
-    func changeWarnings(of booked: CareRecord, _ values: FormValues) async -> [String] {
-        guard let seen = values["version"], seen != "\(booked.stored.row.version)" else {
-            return []
-        }
-        let who =
-            await name(of: booked.stored.sidecar.author, isOwn: false) ?? localized("A colleague")
-        return [
-            localized("\(who) has just changed this appointment to: \(booked.appointmentLine).")
-        ]
-    }
-
     /// The JSON members that end a visit at the form's `time`.
     func ending(_ visit: CareRecord, _ values: FormValues) throws -> JSONObject {
         let time = try end(of: visit, values)
