@@ -216,6 +216,9 @@ struct Trip {
         try await foreign.post("/cross-border", form: form).has(422, "Allergy")
         form["alerts"] = try await lookup(token).json.at("prescription.alerts")
         form["override"] = "The prescriber agrees"
+        form["version"] = "0"
+        let outdated = try await foreign.post("/cross-border", form: form)
+        form["version"] = try outdated.has(422, "changed since you opened").value("version")
         let page = try await foreign.save("/cross-border", form)
         let record = "/fhir/MedicationDispense/abroad-\(page.suffix(32))"
         try await ada.wait(record, for: "completed", "The prescriber agrees")

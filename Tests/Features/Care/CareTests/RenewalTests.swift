@@ -1,0 +1,161 @@
+import CairnKit
+@testable import NodeTestSupport
+import Testing
+
+/// One doctor's prescribing for a new patient, on `/prescribe` or in the consultation.
+private struct Prescribing {
+    let clinic: Clinic
+    let isBasket: Bool
+    let patient = "p\(Identifier.random())"
+
+    var doctor: TestPerson { clinic.doctor }
+    var chart: String { "/care/patients/\(patient)" }
+
+    init(_ clinic: Clinic, isBasket: Bool) async throws {
+        self.clinic = clinic
+        self.isBasket = isBasket
+        try await clinic.site.put("Patient", patient, #","birthDate":"1970-01-02""#)
+    }
+
+    func name(_ field: String) -> String { isBasket ? "medicine0." + field : field }
+
+    /// The review, with the request that signs it.
+    func review(_ more: [String: String]) async throws -> (
+        page: TestReply, path: String, form: [String: String]
+    ) {
+        var row = [
+            "medication": "Amlodipine 5 mg tablets", "dose": "1", "doseUnit": "tablet",
+            "route": "26643006", "frequency": "QD", "quantity": "30", "unit": "tablets",
+        ].merging(more) { $1 }
+        var path = chart + "/consultation"
+        if !isBasket {
+            path = "/prescribe/\(patient)"
+            for key in ["renew", "change"] {
+                if let id = row.removeValue(forKey: key) { path += "?\(key)=\(id)" }
+            }
+        }
+        var form = ["form-key": "\(Identifier.random())"]
+        for (field, value) in row { form[name(field)] = value }
+        let page = try await doctor.post(path, form: form)
+        return (page, path, page.passingOn(form))
+    }
+
+    /// - Returns: the prescription's id.
+    func sign(_ more: [String: String], showing words: String = "") async throws -> String {
+        let (page, path, form) = try await review(more)
+        #expect(words.isEmpty || page.shows(words), "\(page.text)")
+        return String(try await doctor.save(path, form).trimmingPrefix("/prescriptions/"))
+    }
+
+    func stored(_ id: String) async throws -> JSONView {
+        try await doctor.get("/fhir/MedicationRequest/\(id)").json
+    }
+
+    func list() async throws -> TestReply { try await doctor.get(chart + "/medicines") }
+
+    func act(_ action: String, on id: String, as person: TestPerson) async throws {
+        let form = ["medicines": "MedicationRequest/\(id)", "reason": "Surgery"]
+        try await person.save("\(chart)/\(action)", form)
+    }
+}
+
+@Suite(.features) struct RenewalTests {
+    @Test func aTreatmentOutlivesItsPrescriptions() async throws {
+        try await Clinic.with { clinic in
+            let colleague = try await clinic.site.enrol(.practitioner, name: "Dr. Lund")
+            let pharmacist = try await clinic.site.enrol(.pharmacist)
+            for isBasket in [false, true] {
+                try await kindAndValidity(clinic, isBasket: isBasket)
+                try await holdAndStart(Prescribing(clinic, isBasket: isBasket), pharmacist)
+                try await stoppedMeanwhile(Prescribing(clinic, isBasket: isBasket), colleague)
+            }
+            try await changedAtTheCounter(Prescribing(clinic, isBasket: false), pharmacist)
+        }
+    }
+
+    private func kindAndValidity(_ clinic: Clinic, isBasket: Bool) async throws {
+        let cases: [(row: [String: String], endDays: Int?, validDays: Int)] = [
+            (["days": "30", "repeats": "5"], nil, 240),
+            (["repeats": "5"], nil, 240),
+            (["days": "30", "course": "continuous"], nil, 90),
+            (["days": "7", "quantity": "7"], 7, 7),
+            (["days": "7", "quantity": "7", "repeats": "1"], 7, 97),
+            (["days": "180", "repeats": "5"], 180, 180),
+        ]
+        for (row, endDays, validDays) in cases {
+            let desk = try await Prescribing(clinic, isBasket: isBasket)
+            let words = endDays == nil ? "Long-term: it stays" : "A course: it ends"
+            let order = try await desk.stored(desk.sign(row, showing: words))
+            let startMs = try #require(order.at("authoredOn").flatMap(Instant.parse))
+            let later = MedicationState(order, nowMs: startMs + Duration.days(400).signedMs)
+            #expect(later.isCurrent == (endDays == nil), "\(row)")
+            let endMs = endDays.map { startMs + Duration.days($0).signedMs }
+            #expect(MedicationCourse(order).endMs(after: []) == endMs, "\(row)")
+            let lastDay = FHIRTime.date(startMs + Duration.days(validDays).signedMs)
+            #expect(order.at("dispenseRequest.validityPeriod.end") == lastDay, "\(row)")
+        }
+    }
+
+    private func holdAndStart(_ desk: Prescribing, _ pharmacist: TestPerson) async throws {
+        let first = try await desk.sign(["days": "30", "repeats": "5"])
+        let start = try await desk.stored(first).at("authoredOn")
+        try await desk.act("hold", on: first, as: desk.doctor)
+        let change = ["change": first, "changeReason": "Still high", "dose": "2"]
+        let second = try await desk.sign(change, showing: "Reason: Surgery, Dr. Osei")
+        let third = try await desk.sign(["renew": second], showing: "It stays on hold")
+        let held = try await desk.stored(third)
+        #expect(held.at("status") == "on-hold" && held.at("statusReason.text") == "Surgery")
+        #expect(held.at("extension.valueDateTime") == start)
+        #expect(try await desk.stored(second).at("status") == "stopped")
+        #expect(try await desk.list().shows("on hold", "Taken since", "/resume?", "?renew="))
+        #expect(try await desk.review(["renew": first]).page.shows("has ended", "Still high"))
+
+        let token = try await desk.doctor.post(
+            "/api/v1/prescriptions/token", json: #"{"prescription":"\#(third)"}"#
+        ).json.at("token")
+        let dispense = ["token": token ?? "", "quantity": "1"]
+        #expect(try await pharmacist.post("/pharmacy", form: dispense).status == 409)
+        try await desk.act("resume", on: third, as: desk.doctor)
+        #expect(try await desk.stored(third)["statusReason"] == nil)
+        try await pharmacist.save("/pharmacy", dispense)
+    }
+
+    private func stoppedMeanwhile(_ desk: Prescribing, _ colleague: TestPerson) async throws {
+        let first = try await desk.sign([:])
+        let all = "MedicationRequest?patient=\(desk.patient)"
+        for action in ["hold", "resume", "stop"] {
+            let (_, path, form) = try await desk.review(["renew": first])
+            try await desk.act(action, on: first, as: colleague)
+            let conflict = try await desk.doctor.post(path, form: form)
+            #expect(conflict.status == 409 && conflict.shows("Dr. Lund"), "\(action)")
+            // Accepting the difference signs nothing that no review has shown.
+            let again = try await desk.doctor.post(
+                path, form: form.filter { $0.key != "form-seen" })
+            #expect(again.status == 422, "\(action)")
+            #expect(try await desk.doctor.find(all).count == 1, "\(action)")
+        }
+        let (page, path, form) = try await desk.review(["renew": first])
+        #expect(page.shows("Stopped by Dr. Lund", "Surgery"))
+        #expect(try await desk.doctor.post(path, form: form).location == nil)
+        try await desk.doctor.save(path, form.merging([desk.name("restart"): "yes"]) { $1 })
+        #expect(try await desk.doctor.find(all + "&status=active").count == 1)
+    }
+
+    private func changedAtTheCounter(_ desk: Prescribing, _ pharmacist: TestPerson) async throws {
+        let id = try await desk.sign([:])
+        let token = try await desk.doctor.post(
+            "/api/v1/prescriptions/token", json: #"{"prescription":"\#(id)"}"#
+        ).json.at("token")
+        let typed = ["token": token ?? "", "quantity": "7", "product": "Amlodipine 5 mg tablets"]
+        let open = try await pharmacist.post("/pharmacy", form: ["token": token ?? ""])
+        let record = "/fhir/MedicationRequest/\(id)"
+        let text = try await desk.doctor.get(record).text
+        _ = try await desk.doctor.put(
+            record, json: text.replacing("once a day", with: "once a day; at night"))
+        let refusal = try await pharmacist.post("/pharmacy", form: open.passingOn(typed))
+        #expect(refusal.status == 409 && refusal.shows("changed since you opened", "at night"))
+        #expect(try refusal.value("quantity") == "7")
+        #expect(try await desk.doctor.find("MedicationDispense?patient=\(desk.patient)").isEmpty)
+        try await pharmacist.save("/pharmacy", refusal.passingOn(typed))
+    }
+}
