@@ -156,6 +156,8 @@ package struct MedicineChanges {
     private func former(of entry: MedicationEntry, among ended: [MedicationEntry]) throws
         -> [MedicationEntry]
     {
+        // One that began again after the visit does not undo a stop in it.
+        guard !ended.isEmpty, try recordedMs(entry) <= scope.closedMs else { return [] }
         let rest = ended.filter { $0.stored.row != entry.stored.row }
         guard let prior = try rest.first(where: { try replaces(entry, $0) }) else { return [] }
         return try [prior] + former(of: prior, among: rest)
