@@ -104,8 +104,8 @@ import Testing
             (
                 "MedicationRequest/m",
                 subject + #","status":"active","intent":"order","medicationCodeableConcept":"#
-                    + #"{"text":"Metformin"},"dosageInstruction":[{"text":"Daily","sequence":1}]"#,
-                ["dosageInstruction-0": "Weekly"], ["Weekly", #""active""#], "sequence"
+                    + #"{"text":"Metformin"},"reasonCode":[{"text":"Gout"}]"#,
+                ["reasonCode-0": "Diabetes"], ["Diabetes", #""active""#], "Gout"
             ),
             (
                 "Patient/ada", "", ["name-0-given-0": "Ada", "name-0-family": "Ross"], ["Ross"],

@@ -91,9 +91,18 @@ package struct MedicationCourse {
             resource["courseOfTherapyType"]?.hasCode(["continuous"]) != true
         else { return end }
         let lengthMs = end - start
-        for (place, atMs) in dispenses.enumerated()
-        where place == 0 || atMs > end {
-            end = max(end, atMs + lengthMs)
+        // Where the dates span one supply, a repeat adds its length even if it is collected early.
+        let supply = resource["dispenseRequest"]
+        let one = supply?.quantity("expectedSupplyDuration")
+        let days = Double(Duration.milliseconds(lengthMs).wholeDays)
+        let isOneSupply = one?.code == "d" && one?.value == days
+        let repeats = isOneSupply ? supply?["numberOfRepeatsAllowed"]?.integer ?? 0 : 0
+        for (place, atMs) in dispenses.enumerated() {
+            if place == 0 {
+                end = max(end, atMs + lengthMs)
+            } else if atMs > end || place <= repeats {
+                end = max(end, atMs) + lengthMs
+            }
         }
         return end
     }

@@ -69,6 +69,17 @@ import Testing
         }
     }
 
+    @Test func aRepeatThatIsCollectedEarlyAddsItsLength() throws {
+        let order = try parsed(
+            "'dosageInstruction':[{'timing':{'repeat':{'boundsPeriod':"
+                + "{'start':'1970-01-01T00:00:00.000Z','end':'1970-01-08T00:00:00.000Z'}}}}],"
+                + "'dispenseRequest':{'numberOfRepeatsAllowed':1,"
+                + "'expectedSupplyDuration':{'value':7,'code':'d'}}")
+        let dayMs: Int64 = 86_400_000
+        let dispenses = [dayMs, 6 * dayMs, 7 * dayMs]
+        #expect(MedicationCourse(order).endMs(after: dispenses) == 15 * dayMs)
+    }
+
     @Test func aDosageIsShownAndRenewedWhole() throws {
         let dose = "'doseAndRate':[{'doseQuantity':{'value':2,'unit':'tablet'}}]"
         let cases = [
