@@ -183,9 +183,9 @@ package struct Dosage: Sendable {
     ///
     /// - Parameter isDeferred: whether it begins after it is written, and so must state its start.
     package func json(startMs: Int64, isDeferred: Bool = false) -> JSONObject {
-        let end = endMs(startMs: startMs).map(Instant.format)
+        let end = endMs(startMs: startMs).map { EntryTime(nowMs: $0).text }
         let bounds = JSONObject([
-            "start": end != nil || isDeferred ? Instant.format(startMs) : nil, "end": end,
+            "start": end != nil || isDeferred ? EntryTime(nowMs: startMs).text : nil, "end": end,
         ])
         let rule = (frequency?.rule ?? JSONObject()).adding(["boundsPeriod": bounds])
         let quantity = JSONObject([

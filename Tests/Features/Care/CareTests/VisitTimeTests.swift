@@ -156,11 +156,12 @@ private struct VisitDesk {
     }
 
     /// The day of every date in a patient's entries, as it is written, except those of their
-    /// versions and the ends of courses.
+    /// versions, the ends of courses, and a prescription's validity, which the ledger reads in UTC.
     private func days(in patient: String) async throws -> Set<String> {
         var days = Set<String>()
         for type in Self.types {
             let text = try await doctor.page("/fhir/\(type)?patient=\(patient)")
+                .replacing(/"validityPeriod":\s*\{[^}]*\}/, with: "")
             let dates = text.matches(of: /"(\w+)":\s*"([0-9]{4}-[0-9]{2}-[0-9]{2})[T"]/).filter {
                 !["lastUpdated", "timestamp", "end"].contains(String($0.output.1))
             }

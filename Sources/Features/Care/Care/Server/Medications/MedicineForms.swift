@@ -137,7 +137,10 @@ extension Chart {
         let old = try await changedMedicine()
         let dosage = try Dosage(values, isRequired: false)
         let since = try day("since", values)
-        let startMs = LocalTime(since)?.ms ?? time.ms
+        let midnight = LocalTime(since).map {
+            $0.adding(.minutes(-handler.zone.local($0).offsetMinutes))
+        }
+        let startMs = midnight?.ms ?? time.ms
         if since == nil, dosage.endMs(startMs: startMs) != nil {
             throw FormError("since", localized("Enter the first day of the course."))
         }

@@ -19,7 +19,8 @@ extension PrescriptionHandler {
         _ former: FormerPrescription?, at time: EntryTime
     ) throws -> Draft {
         let (quantity, usage, needed) = try quantities(values, dosage)
-        if let until = values["until"], until < FHIRTime.date(Int64(clamping: ledger.nowMs)) {
+        let today = FHIRTime.date(Int64(clamping: ledger.nowMs))
+        if let until = values["until"], until < (time.isPast ? time.day : today) {
             throw FormError("until", localized("Enter today or a later day."))
         }
         if values["endless"] != nil, values["until"] != nil {
@@ -118,6 +119,8 @@ extension PrescriptionHandler {
         /// The time of its visit, if that was on an earlier day.
         var writtenMs: Int64 { time.isPast ? time.ms : Int64(clamping: atMs) }
 
+        var written: EntryTime { time.isPast ? time : EntryTime(nowMs: writtenMs) }
+
         /// The start of the prescription that it replaces, if that is still to come.
         var deferredMs: Int64? {
             let startMs = former?.entry.startMs ?? .min
@@ -129,7 +132,7 @@ extension PrescriptionHandler {
 
         /// The ledger reads its days in UTC, where the clinic's today may not have begun.
         var validity: JSONObject {
-            let first = time.isPast ? time.day : FHIRTime.date(writtenMs)
+            let first = min(written.day, FHIRTime.date(Int64(clamping: atMs)))
             return JSONObject(["start": first, "end": until])
         }
     }
@@ -164,7 +167,7 @@ extension PrescriptionHandler {
             "identifier": [JSONObject.identifier(Self.draftSystem, draft.key)],
             "status": "active", "intent": "order", "medicationCodeableConcept": medicine,
             "subject": JSONObject.reference(draft.patient.row.reference),
-            "authoredOn": draft.time.isPast ? draft.time.text : Instant.format(draft.writtenMs),
+            "authoredOn": draft.written.text,
             "requester": author.setting([
                 "display": author["display"]?.string ?? values["prescriber"]
             ]),
