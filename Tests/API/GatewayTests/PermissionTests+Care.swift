@@ -24,7 +24,7 @@ extension PermissionTests {
         ("/care/patients/{id}/invoice", "DNc"), ("/care/no-shows/{id}", "DNc"),
         ("/care/beds", "DN"), ("/care/patients/{id}/bed", "DN"),
         ("/care/patients/{id}/round", "DN"), ("/care/stays/{id}", "DN"),
-        ("/care/patients/{id}/reconcile", "DN"),
+        ("/care/patients/{id}/reconcile", "DN"), ("/care/patients/{id}/omitted", "D"),
         ("/care/recalls", "DN"), ("/care/recalls/{id}", "DN"), ("/care/vaccine-schedule", "D"),
         ("/care/patients/{id}/certificate", "D"),
         ("/patients/{id}/appointments", "G"), ("/patients/{id}/new-message", "DN"),
@@ -52,6 +52,6 @@ extension Question {
         + [
             "careSessions", "priceList", "cashInvoice", "beds", "vaccineSchedule", "recallLists",
             "recallList", "ownAppointments", "certificateForm", "recordNoShow", "discharge",
-            "cashBook", "clinicProfile", "reconcileForm",
+            "cashBook", "clinicProfile", "reconcileForm", "omittedForm",
         ].flatMap { [$0, $0 + "Submit"] }
 }

@@ -1,5 +1,6 @@
 package import CairnKit
 import Formulary
+import Prescriptions
 import Sharing
 import Terminology
 
@@ -14,7 +15,7 @@ package enum CareFeature: EndpointProvider, NodeFeature, NoticeKindProvider, Sto
     package static let stores = [
         ClinicProfileStore.declaration, ErasedInvoices.declaration, Numbering.declaration,
     ]
-    package static let noticeKinds = Notice.Kind.appointments
+    package static let noticeKinds = Notice.Kind.appointments + DueDoses.noticeKinds
     package static let requiredServices: [any Sendable.Type] = [
         FormularyStore.self, ShareExchange.self, TermStore.self,
     ]
@@ -29,7 +30,8 @@ package enum CareFeature: EndpointProvider, NodeFeature, NoticeKindProvider, Sto
         _ = Worklist(UnbilledVisits(records: context.records), context)
         _ = Worklist(CurrentInvoices(records: context.records), context)
         _ = Worklist(ActiveBeds(records: context.records), context)
-        context.services.add(DueDoses(context), as: (any BackgroundWorker).self)
+        context.services.add(
+            DueDoses(context), as: (any BackgroundWorker).self, (any RecordNoticeSource).self)
     }
 
     package static let endpoints: [Endpoint] = [

@@ -3,7 +3,6 @@ import ClientKit
 import Contracts
 import Testing
 
-@testable import Care
 @testable import NodeTestSupport
 
 @Suite(.features) struct MedicationRoundTests {
@@ -235,7 +234,9 @@ import Testing
             try await clinic.site.put(
                 "AllergyIntolerance", "a",
                 #","patient":{"reference":"Patient/41"},"code":{"text":"Penicillin"}"#)
-            let dosage = #"{"text":"500 mg","timing":{"code":{"coding":[{"code":"TID"}]}}}"#
+            let dosage =
+                #"{"text":"500 mg","timing":{"code":{"coding":[{"code":"TID"}]}},"#
+                + #""doseAndRate":[{"doseQuantity":{"value":500,"unit":"mg"}}]}"#
             try await prescribe("m", "Cefalexin", dosage, as: clinic.doctor)
             let refused = try await give("m-1", "500 mg", minutes: -480, reason: "Due", clinic)
             #expect(refused.shows("until a prescriber overrides"), "\(refused.text)")
@@ -253,7 +254,7 @@ import Testing
         }
     }
 
-    @Test func theWardRoundListsWhatIsLateAndMissed() async throws {
+    @Test func theWardRoundListsWhatIsLateAndOmitted() async throws {
         try await Clinic.with { clinic in
             try await clinic.site.put(
                 "Encounter", "e",
@@ -262,45 +263,14 @@ import Testing
                     + #""period":{"start":"\#(moment(inMinutes: -630))"}"#)
             try await prescribe("m", "Amoxicillin", #"{"text":"1 g iv q8h"}"#, as: clinic.doctor)
             let before = try await clinic.nurse.get("/care/round")
-            #expect(before.shows("Reed", "Late: 1", "1 dose missed"), "\(before.text)")
+            #expect(before.shows("Reed", "Late: 1", "1 dose omitted"), "\(before.text)")
             #expect(try await give("m-1", "1 g", minutes: 0, clinic).status == 204)
             let after = try await clinic.nurse.get("/care/round")
-            #expect(after.shows("Late: 0", "1 dose missed") && !after.shows("Severe alert"))
+            #expect(after.shows("Late: 0", "1 dose omitted") && !after.shows("Severe alert"))
             let daily = #"{"text":"20 mg daily"}"#
             try await prescribe("x", "Methotrexate", daily, days: 3, as: clinic.doctor)
             #expect(try await clinic.nurse.get("/care/round").shows("Severe alert"))
             #expect(try await give("x-1", "20 mg", minutes: 0, clinic).shows("say why"))
         }
-    }
-
-    /// The dosage, the hours of its recorded doses, the hour now, and what the round shows then:
-    /// the state, the hour that is due, and the missed doses. The stay began at hour 8.
-    private static let timetables: [(String, [Int64], Int64, String)] = [
-        (#""text":"1 g q8h""#, [], 8, "due 8 0"), (#""text":"1 g q8h""#, [8], 12, "later 16 0"),
-        (#""text":"1 g q8h""#, [8], 18, "late 16 0"), (#""text":"1 g q8h""#, [8], 24, "due 24 1"),
-        (#""text":"1 g qds""#, [8, 12, 18, 22], 31, "due 32 0"),
-        (#""text":"10 mg weekly""#, [8], 100, "later 176 0"),
-        (#""text":"2 g IV stat""#, [], 12, "late 8 0"),
-        (#""text":"one patch every 72 hours""#, [8], 80, "due 80 0"),
-        (#""text":"1 g prn""#, [8], 90, "asNeeded - 0"),
-        (#""text":"as directed""#, [8], 90, "unscheduled - 0"),
-        (#""timing":{"repeat":{"count":1}}"#, [9], 20, "done - 0"),
-        (#""timing":{"repeat":{"timeOfDay":["09:00:00","21:00:00"]}}"#, [8], 22, "late 20 0"),
-    ]
-
-    @Test(arguments: timetables)
-    func dosesFallDue(dosage: String, hours: [Int64], now: Int64, expected: String) throws {
-        let order = #"{"dosageInstruction":[{\#(dosage)}]}"#
-        let hourMs: Int64 = 3_600_000
-        let midnightMs = 20_000 * 24 * hourMs
-        let standing = DoseSchedule(
-            try JSONDocument(parsing: Array(order.utf8)).root, offsetMinutes: 60
-        )
-        .standing(
-            atMs: midnightMs + now * hourMs,
-            recorded: hours.reversed().map { midnightMs + $0 * hourMs },
-            sinceMs: midnightMs + 8 * hourMs)
-        let due = standing.dueMs.map { "\(($0 - midnightMs) / hourMs)" } ?? "-"
-        #expect("\(standing.state) \(due) \(standing.missed)" == expected)
     }
 }

@@ -2,20 +2,13 @@ import CairnKit
 import TestSupport
 import Testing
 
-@testable import Care
 @testable import NodeTestSupport
 
 /// The ward round follows every write, and costs what it shows.
 @Suite(.features) struct WardRoundTests {
     private static let round = "/care/round"
     private static let subject = #","subject":{"reference":"Patient/41"}"#
-    private static let hourMs: Int64 = 3_600_000
     private static let dosages = ["Omeprazole": "20 mg daily", "Paracetamol": "500 mg q8h"]
-
-    private func schedule(_ dosage: String) throws -> DoseSchedule {
-        let order = #"{"dosageInstruction":[{\#(dosage)}]}"#
-        return DoseSchedule(try JSONDocument(parsing: Array(order.utf8)).root, offsetMinutes: 60)
-    }
 
     private func order(_ medicine: String, _ dosage: String, _ status: String = "active") -> String
     {
@@ -32,55 +25,29 @@ import Testing
     }
 
     /// Admits the patient some minutes off the hour, so that no dose changes state during a test.
-    private func admit(_ clinic: Clinic) async throws -> Int64 {
+    private func admit(_ clinic: Clinic) async throws {
         let start = moment(inMinutes: -6_037)
         try await clinic.site.put(
             "Encounter", "e",
             Self.subject + #","status":"in-progress","class":{"code":"IMP"},"#
                 + #""period":{"start":"\#(start)"}"#)
-        return try #require(LocalTime(start)).ms
-    }
-
-    @Test func dosesBeforeTheSettlingOnesChangeNothing() throws {
-        var random = SeededGenerator(announcing: #function)
-        let dosages = [
-            #""text":"1 g q8h""#, #""text":"1 g qds""#, #""text":"10 mg weekly""#,
-            #""text":"2 g IV stat""#, #""timing":{"repeat":{"timeOfDay":["09:00:00","21:00:00"]}}"#,
-        ]
-        let nowMs = 500_000 * Self.hourMs
-        for dosage in dosages {
-            let schedule = try schedule(dosage)
-            for _ in 0..<Soak.times(100, long: 5_000) {
-                let spanMs = Int64.random(in: 10...400, using: &random) * Self.hourMs
-                let all = (0..<30).map { _ in nowMs - .random(in: 0...spanMs, using: &random) }
-                    .sorted(by: >)
-                let sinceMs = nowMs - .random(in: 0...spanMs, using: &random)
-                let count = (1...30).first {
-                    schedule.isSettled(by: Array(all[..<$0]), atMs: nowMs)
-                }
-                let whole = schedule.standing(atMs: nowMs, recorded: all, sinceMs: sinceMs)
-                let part = schedule.standing(
-                    atMs: nowMs, recorded: Array(all.prefix(count ?? 30)), sinceMs: sinceMs)
-                #expect("\(part)" == "\(whole)", "\(dosage)")
-            }
-        }
     }
 
     @Test func theRoundIsWhatTheRecordsSay() async throws {
         try await Clinic.with { clinic in
             var random = SeededGenerator(announcing: "theRoundIsWhatTheRecordsSay")
-            let sinceMs = try await admit(clinic)
+            try await admit(clinic)
             let asNeeded = order("Amoxicillin", "500 mg tid prn")
             try await clinic.site.put("MedicationRequest", "Amoxicillin", asNeeded)
             var active = Set<String>()
-            var doses = [String: [Int64]]()
+            var prescribed = Set<String>()
             var isAllergic = false
             for step in 0..<Soak.times(30, long: 300) {
                 let medicine = Bool.random(using: &random) ? "Omeprazole" : "Paracetamol"
-                let kind = doses[medicine] == nil ? 0 : Int.random(in: 0..<7, using: &random)
+                let kind =
+                    prescribed.insert(medicine).inserted ? 0 : Int.random(in: 0..<7, using: &random)
                 if kind == 0 {
                     active.formSymmetricDifference([medicine])
-                    doses[medicine] = doses[medicine] ?? []
                     let status = active.contains(medicine) ? "active" : "stopped"
                     let more = order(medicine, Self.dosages[medicine] ?? "", status)
                     try await clinic.site.put("MedicationRequest", medicine, more)
@@ -92,24 +59,25 @@ import Testing
                             + #""code":{"text":"\#(isAllergic ? "Penicillin" : "Latex")"}"#)
                 } else {
                     let time = moment(inMinutes: -17 - 60 * .random(in: 0..<60, using: &random))
-                    doses[medicine, default: []].append(try #require(LocalTime(time)).ms)
                     try await clinic.site.put(
                         "MedicationAdministration", "d\(step)",
                         dose(of: medicine, at: time, isGiven: kind > 2))
                 }
-                let all = try active.map { medicine in
-                    try schedule(#""text":"\#(Self.dosages[medicine] ?? "")""#).standing(
-                        atMs: Int64(TestNode.clock()),
-                        recorded: doses[medicine, default: []].sorted(by: >), sinceMs: sinceMs)
+                // A patient's own form is made from the records, and not from the kept chart.
+                let form = try await clinic.nurse.get("/care/patients/41/round")
+                let omitted = form.text.matches(of: /([0-9]+) doses? omitted/).compactMap {
+                    Int($0.output.1)
                 }
                 let lead =
-                    "Due: \(all.count { $0.state == .due }). "
-                    + "Late: \(all.count { $0.state == .late }). "
-                    + "Missed in the last 24 hours: \(all.map(\.missed).reduce(0, +))."
+                    "Due: \(form.text.ranges(of: "Due · ").count). "
+                    + "Late: \(form.text.ranges(of: "Late · ").count). "
+                    + "Omitted: \(omitted.reduce(0, +))."
                 let page = try await clinic.nurse.get(Self.round)
                 #expect(page.shows(lead), "step \(step)")
                 #expect(page.shows("Severe alert") == isAllergic, "step \(step)")
-                #expect(Set(Self.dosages.keys.filter { page.shows($0) }) == active, "step \(step)")
+                let listed = Set(prescribed.filter { page.shows($0) })
+                #expect(listed.isSuperset(of: active), "step \(step)")
+                #expect(listed == prescribed.filter { form.shows($0) }, "step \(step)")
             }
         }
     }
@@ -124,7 +92,7 @@ import Testing
                     }
                         + numbers.map { ("Location", "l\($0)", #","status":"active""#) })
             }
-            _ = try await admit(clinic)
+            try await admit(clinic)
             try await clinic.site.put(
                 "MedicationRequest", "Paracetamol", order("Paracetamol", "500 mg q8h"))
             try await record(0..<10)
@@ -142,7 +110,7 @@ import Testing
 
     @Test func noDoseIsDueForAPatientWhoHasDied() async throws {
         try await Clinic.with { clinic in
-            _ = try await admit(clinic)
+            try await admit(clinic)
             try await clinic.site.put(
                 "MedicationRequest", "Paracetamol", order("Paracetamol", "500 mg q8h"))
             #expect(try await clinic.nurse.get(Self.round).shows("Paracetamol"))

@@ -32,7 +32,7 @@ extension Story {
             recall, "/care/invoices/\(invoice.id)", "/care/visits/\(visit)/summary",
             "/care/stays/\(visit)", "\(chart)/reconcile", "/care/no-shows/\(booked)",
             "/care/documents/\(try await newest("DocumentReference").id)", "/care/book?q=Reed",
-            "/patients/\(ada)/appointments", "/patients/\(ada)/new-message",
+            "/patients/\(ada)/appointments", "/patients/\(ada)/new-message", "\(chart)/omitted",
         ]
         paths += ["move", "details", "certificate", "invoice", "bed", "round", "prevention"].map {
             "\(chart)/\($0)"

@@ -28,6 +28,20 @@ package struct GivenDose: Sendable {
     }
 }
 
+extension ProposedMedicine {
+    /// The names under which its doses are remembered, whatever its brand and strength. What the
+    /// formulary lacks has its own words, and what is hardly absorbed is kept apart.
+    package func ingredients(_ services: FeatureServices) throws -> Set<String> {
+        guard !text.isEmpty || !codings.isEmpty else { return [] }
+        let product = try SafetyCheck(self, MedicationProfile(nowMs: 0), services).resolve(self)
+        let words = product.names(.unknown).joined(separator: " ")
+        let names =
+            product.ingredients.isEmpty
+            ? [words.isEmpty ? name.lowercased() : words] : product.ingredients
+        return Set(product.staysLocal ? names.map { "local \($0)" } : names)
+    }
+}
+
 extension SafetyAlert {
     /// Stands for all that doses add which the nurse may not read, and names none.
     package static let hiddenDoses = SafetyAlert(

@@ -13,13 +13,18 @@ private struct CheckedLine {
     /// recorded against a changed order.
     var prefix: String { "order-\(order.stored.row.fhirID)-\(order.stored.row.version)." }
 
-    /// `nil` for a taper.
-    var step: JSONView? {
-        order.json.items("dosageInstruction").count == 1
-            ? order.json["dosageInstruction"]?.first : nil
+    /// The step that a dose at this time belongs to, if there is exactly one.
+    func step(atMs ms: Int64) -> Regimen.Step? {
+        let steps = item.steps(atMs: ms)
+        return steps.count == 1 ? steps[0] : nil
     }
-    var dose: JSONView? { step?["doseAndRate"]?.first?["doseQuantity"] }
-    var doseText: String? { QuantityView(dose)?.displayText }
+
+    /// The route of a dose at this time, or else the one that all steps have.
+    func route(atMs ms: Int64) -> JSONView? {
+        if let step = step(atMs: ms) { return step.json["route"] }
+        let routes = order.json.items("dosageInstruction").map { $0["route"] }
+        return Set(routes.map { $0?.concept }).count == 1 ? routes[0] : nil
+    }
 
     /// The values of the second and third are stored.
     private static var outcomes: [Field.Option] {
@@ -30,30 +35,36 @@ private struct CheckedLine {
         ]
     }
 
-    var fields: [Field] {
-        let timing = line(item.timing.status, item.timing.detail, item.missed) + "."
+    func fields(nowMs: Int64) -> [Field] {
+        let timing = line(item.timing.status, item.timing.detail, item.omission?.detail) + "."
         let mark =
             check.refusal.map(translated)
             ?? (check.alerts.isEmpty ? nil : localized("See the alert above."))
         let notes =
             (check.refusal == nil ? [timing] : []) + [history] + check.overrides.map(translated)
+        let title = line(order.title, order.caveat.map(translated), item.directions(atMs: nowMs))
+        let dose = step(atMs: nowMs)?.dose
+        let isUnread = dose == nil && !item.steps(atMs: nowMs).isEmpty
+        let range = dose.flatMap { $0.isRange ? $0.text : nil }
         return [
             Field(
-                "outcome", line(order.title, order.detail) + (mark.map { " ⚠ \($0)" } ?? ""),
+                "outcome", title + (mark.map { " ⚠ \($0)" } ?? ""),
                 .radio(Self.outcomes.filter { $0.0 != "given" || check.refusal == nil }),
                 hint: notes.joined(separator: " "), initial: "none"),
-            Field("dose", localized("Dose given"), initial: doseText ?? ""),
+            Field(
+                "dose", localized("Dose given"),
+                hint: isUnread ? localized("Take the dose from the directions.") : range ?? "",
+                initial: range == nil ? dose?.text ?? "" : ""),
             Field("reason", localized("Reason or remark")),
         ].map { $0.prefixed(prefix) }
     }
 
     private var history: String {
         let last = item.doses.prefix(4).map { dose in
-            let earlier = item.given.drop { $0.found.row != dose.found.row }.dropFirst().map(\.atMs)
-            let isEarly = item.schedule.isSoon(atMs: dose.atMs, after: earlier) == true
             let given = line(
-                isEarly ? "⚠ " + localized("Given early") : localized("Given", context: "dose"),
-                dose.amount)
+                item.wasEarly(dose)
+                    ? "⚠ " + localized("Given early") : localized("Given", context: "dose"),
+                item.otherName(of: dose), dose.amount)
             let reason = dose.reason?.replacing(/^(Withheld|Refused)/) {
                 Self.outcomes.label(of: String($0.0)) ?? ""
             }
@@ -63,32 +74,28 @@ private struct CheckedLine {
         return last.isEmpty ? localized("No dose is recorded.") : last.joined(separator: "; ") + "."
     }
 
-    /// Whether a dose of this prescription among others makes one at this time too soon.
-    func isSoon(atMs ms: Int64, after doses: [GivenDose]) -> Bool {
-        let times = doses.filter { $0.order == order.stored.row.reference }.map(\.atMs)
-        guard !times.isEmpty else { return false }
-        return item.schedule.isSoon(atMs: ms, after: times + item.given.map(\.atMs)) ?? true
-    }
-
     /// What the nurse must confirm before a dose at this time.
-    func warnings(atMs ms: Int64, dose typed: String) -> [String] {
+    func warnings(atMs ms: Int64, dose typed: String, _ round: PatientRound) -> [String] {
         var warnings = order.caveat.map { [localized("it is \(translated($0))")] } ?? []
-        if let doseText, typed != doseText {
-            warnings.append(localized("\(typed) is not the prescribed \(doseText)"))
+        switch item.compare(typed, atMs: ms) {
+        case .matches: break
+        case .differs(let prescribed):
+            warnings.append(localized("\(typed) is not the prescribed \(prescribed)"))
+        case .notDue:
+            warnings.append(localized("no dose is prescribed for that time"))
+            fallthrough
+        case .notCompared:
+            warnings.append(localized("the dose was not compared with the prescription"))
         }
         if ms < (order.startMs ?? ms) - LocalTime.toleranceMs {
             warnings.append(localized("it was not prescribed yet at that time"))
         }
-        if !check.isRecognised, item.given.isEmpty {
+        if !check.isRecognised, item.lastGiven == nil {
             warnings.append(localized("it is not in the formulary, so check it yourself"))
         }
-        // Without a frequency, any earlier dose causes a warning.
-        let times = item.given.map(\.atMs)
-        if item.schedule.isSoon(atMs: ms, after: times) ?? true,
-            let lastMs = times.min(by: { abs(ms - $0) < abs(ms - $1) })
-        {
-            warnings.append(
-                localized("a dose was given on \(Local.minute(lastMs)); check that another is due"))
+        if let last = round.dose(tooCloseTo: ms, for: item, among: item.doses) {
+            let time = line(Local.minute(last.atMs), item.otherName(of: last))
+            warnings.append(localized("a dose was given on \(time); check that another is due"))
         }
         return warnings.map { "\(order.title): \($0)." }
     }
@@ -119,14 +126,20 @@ extension EntryForm {
                     }
                 }
             }
-            return lines.flatMap(\.fields) + [.time(localized("Time"))]
+            return lines.flatMap { $0.fields(nowMs: chart.handler.nowMs) } + [
+                .time(localized("Time"))
+            ]
         },
         entries: { try await $0.administrations($1) })
 }
 
 extension Chart {
+    /// More than a day's doses of one medicine.
+    private static let recentDosesMax = 30
+
     fileprivate func round() async throws -> PatientRound {
-        try await PatientRound(of: patient, stay: visit, handler.forRound())
+        try await PatientRound(
+            of: patient.stored.row.record, stay: visit?.stored, handler.forRound().reader)
     }
 
     /// A warning if her stay has ended, and she has no open visit.
@@ -151,6 +164,13 @@ extension Chart {
         let chosen = values.values.filter { $0.key.hasSuffix(".outcome") && $0.value != ["none"] }
         let round = try await round()
         let lines = try await checked(round.lines).filter { chosen[$0.prefix + "outcome"] != nil }
+        let reader = try handler.forRound().reader
+        // The prescriptions may have another version now, and a colleague may have given a dose.
+        let orders = round.medicines.map(\.stored.row).filter { row in
+            chosen.keys.contains { $0.hasPrefix("order-\(row.fhirID)-") }
+        }
+        let doses = lines.flatMap { $0.item.doses.prefix(Self.recentDosesMax).map(\.found.row) }
+        try await handler.requireSeen(orders + doses, values, as: reader)
         guard lines.count == chosen.count else {
             throw FormError(
                 nil,
@@ -159,8 +179,9 @@ extension Chart {
         guard !lines.isEmpty else { throw FormError(nil, localized("Record at least one dose.")) }
         let time = try handler.past("time", values)
         if let discharge = try await discharge() { confirm([discharge]) }
-        var given = round.given
-        let hidden = try await round.hiddenDoses(handler.forRound())
+        let atMs = LocalTime(time)?.ms ?? handler.nowMs
+        var given = try round.given()
+        let hidden = try await round.hiddenDoses(reader)
         var entries = [JSONObject]()
         for line in lines {
             let own = values.within(line.prefix)
@@ -168,8 +189,8 @@ extension Chart {
                 let url = JSONObject.entryURL(entries.count)
                 entries.append(try administration(line, own, at: time, fullURL: url))
                 guard own["outcome"] == "given" else { continue }
-                let atMs = LocalTime(time)?.ms ?? handler.nowMs
-                let alerts = try await check(line, own, atMs: atMs, after: &given, hidden: hidden)
+                let alerts = try await check(
+                    line, own, atMs: atMs, on: round, after: &given, hidden: hidden)
                 entries += try alerts.map { try issue($0, line, own, administration: url) }
             } catch let error as FormError {
                 throw error.prefixed(line.prefix)
@@ -182,26 +203,30 @@ extension Chart {
     ///
     /// - Returns: the severe alerts against which it is given.
     private func check(
-        _ line: CheckedLine, _ values: FormValues, atMs: Int64, after given: inout [GivenDose],
-        hidden: [GivenDose]
+        _ line: CheckedLine, _ values: FormValues, atMs: Int64, on round: PatientRound,
+        after given: inout [GivenDose], hidden: (given: [GivenDose], recorded: [RecordedDose])
     ) async throws -> [SafetyAlert] {
         let order = line.order
         if let refusal = line.check.refusal {
             throw FormError("outcome", "\(order.title): \(translated(refusal))")
         }
         let dose = GivenDose(
-            of: order.json, amount: values["dose"], route: line.step?["route"], atMs: atMs,
+            of: order.json, amount: values["dose"], route: line.route(atMs: atMs), atMs: atMs,
             order: order.stored.row.reference)
         let totals = try await SafetyHandler(handler.forRound().context).safetyCheck(
-            giving: dose, after: given, hidden: hidden,
+            giving: dose, after: given, hidden: hidden.given,
             prescribed: ProposedMedicine(resource: order.json), for: patient.stored)
         var alerts = line.check.alerts + totals.alerts
-        if !alerts.contains(.hiddenDoses), line.isSoon(atMs: atMs, after: hidden) {
+        let item = line.item
+        let closest = round.dose(tooCloseTo: atMs, for: item, among: item.doses + hidden.recorded)
+        let isHidden = hidden.recorded.contains { $0.found.row == closest?.found.row }
+        let isAsked = round.dose(tooCloseTo: atMs, for: item, among: item.doses) != nil
+        if !alerts.contains(.hiddenDoses), isHidden || closest != nil && !isAsked {
             alerts.append(.hiddenDoses)
         }
         given.append(dose)
         let warnings =
-            line.warnings(atMs: atMs, dose: values["dose"] ?? "")
+            line.warnings(atMs: atMs, dose: values["dose"] ?? "", round)
             + totals.notChecked.map(translated)
         guard alerts.isEmpty || values["reason"]?.contains(where: \.isLetter) == true else {
             let all =
@@ -240,7 +265,10 @@ extension Chart {
         } else if values["outcome"] == "Withheld", values["reason"] == nil {
             throw FormError("reason", localized("Say why it was withheld."))
         }
-        let dose = values["dose"] == line.doseText ? line.dose.map { JSONObject(copying: $0) } : nil
+        let atMs = LocalTime(time)?.ms ?? handler.nowMs
+        let coded = line.step(atMs: atMs)?.json["doseAndRate"]?.first?["doseQuantity"]
+        let isCoded = values["dose"] == QuantityView(coded)?.displayText
+        let dose = isCoded ? coded.map { JSONObject(copying: $0) } : nil
         let parts = values["dose"]?.wholeMatch(of: /([0-9.,]+) ?(\D.*)/)
         let typed = parts.flatMap { parts in
             ExactDecimal(typed: String(parts.1)).map {
@@ -268,8 +296,18 @@ extension Chart {
                 "note": isGiven ? JSONObject.texts(values["reason"]) : nil,
                 "dosage": isGiven
                     ? JSONObject([
-                        "text": values["dose"], "route": line.step?["route"], "dose": dose ?? typed,
+                        "text": values["dose"], "route": line.route(atMs: atMs),
+                        "dose": dose ?? typed,
                     ]) : nil,
             ]), fullURL: fullURL)
+    }
+}
+
+extension CareReader {
+    /// A copy that reads all that an inpatient is to be given, also in its safety checks.
+    func forRound() throws -> CareReader {
+        var context = context
+        context.isForRound = true
+        return try CareReader(context: context)
     }
 }

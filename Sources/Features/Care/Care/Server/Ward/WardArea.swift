@@ -3,7 +3,7 @@ import CairnKit
 /// Beds, inpatients and the ward round.
 enum WardArea: ClinicArea {
     static let endpoints: [Endpoint] = (pages + formPages.joined()).translated
-    static let forms: [EntryForm] = [.bed, .round]
+    static let forms: [EntryForm] = [.bed, .round, .omitted]
 
     private static let pages: [Endpoint] = [
         Endpoint.page(
@@ -11,7 +11,7 @@ enum WardArea: ClinicArea {
         ) { try await WardPages($0).wardPage() }.inEmergencies,
         Endpoint.page(
             "/care/round", name: "wardRound", permission: clinicians,
-            summary: "The doses that are due, late or missed."
+            summary: "The doses that are due, late or omitted."
         ) { try await WardRound($0).roundPage() }.inEmergencies,
     ]
 

@@ -5,7 +5,16 @@ import Prescriptions
 struct WardRound: CareHandler {
     let care: CareReader
 
-    private typealias Dose = (bed: String, stay: CareRecord, line: RoundLine, alerts: OrderAlerts)
+    /// One row: a prescription, or without one the home medicines that nobody has reviewed.
+    private struct Job {
+        let bed: String
+        let stay: CareRecord
+        let dose: (line: RoundLine, alerts: OrderAlerts)?
+
+        /// A review comes after the doses that are due.
+        var rank: (Regimen.Standing.State, Int64) { dose?.line.rank ?? (.unscheduled, .min) }
+    }
+
     /// What all lines of a stay say of its patient.
     private typealias Inpatient = (id: String, name: String)
 
@@ -15,9 +24,9 @@ struct WardRound: CareHandler {
     }
 
     /// The lines of all inpatients, and what they leave out. Only the named patients are audited.
-    private func allDoses() async throws -> (doses: [Dose], gaps: [String]) {
+    private func allJobs() async throws -> (jobs: [Job], gaps: [String]) {
         let charts = try await services[DueDoses.self].charts()
-        var doses = [Dose]()
+        var jobs = [Job]()
         var gaps = [String]()
         for (bed, stay) in try await WardPages(care: care).stays() {
             guard try reader.referenced(type: stay.type, id: stay.id) != nil,
@@ -33,8 +42,12 @@ struct WardRound: CareHandler {
                 continue
             }
             do {
-                let round = try await round(of: stay, charts[stay.stored.row.record])
-                doses += round.lines.map { (bed, stay, $0, round.alerts) }
+                let chart = charts[stay.stored.row.record]
+                let round = try await round(of: stay, chart)
+                jobs += round.lines.map { Job(bed: bed, stay: stay, dose: ($0, round.alerts)) }
+                if try await awaitsReconciliation(stay, chart) {
+                    jobs.append(Job(bed: bed, stay: stay, dose: nil))
+                }
                 guard round.hasHidden else { continue }
                 gaps.append(
                     "\(bed), \(try await care.patientName(stay)): \(PatientRound.hiddenNotice)")
@@ -43,19 +56,26 @@ struct WardRound: CareHandler {
                 gaps.append(localized("\(bed): the medicines of \(name) cannot be read now."))
             }
         }
-        return (doses, gaps)
+        return (jobs, gaps)
+    }
+
+    private func awaitsReconciliation(_ stay: CareRecord, _ chart: InpatientChart?) async throws
+        -> Bool
+    {
+        if let chart { return chart.awaitsReconciliation }
+        return try await WardStay(stay.stored, records).awaitsReconciliation(records.index)
     }
 
     /// From the kept chart, or else from the records.
     private func round(of stay: CareRecord, _ chart: InpatientChart?) async throws
         -> (lines: [RoundLine], hasHidden: Bool, alerts: OrderAlerts)
     {
-        if let chart, let (lines, hasHidden) = try chart.lines(during: stay, care) {
-            return (lines, hasHidden && stay.isStay, chart.alerts)
+        if let chart, let (lines, hasHidden) = try chart.lines(for: reader, nowMs: nowMs) {
+            return (lines, hasHidden, chart.alerts)
         }
         guard let patient = try await care.patient(of: stay) else { throw CareReader.unreadable }
-        let round = try await PatientRound(of: patient, stay: stay, care)
-        let orders = round.lines.map(\.order.stored.row)
+        let round = try await PatientRound(of: patient.stored.row.record, stay: stay.stored, reader)
+        let orders = round.lines.filter(\.order.state.isCurrent).map(\.order.stored.row)
         if let chart, try chart.hasChecked(orders, reader) {
             return (round.lines, round.hasHidden, chart.alerts)
         }
@@ -64,24 +84,26 @@ struct WardRound: CareHandler {
     }
 
     private func list() async throws -> Response {
-        let (doses, gaps) = try await allDoses()
-        let ranks = doses.map(\.line.rank)
+        let (jobs, gaps) = try await allJobs()
+        let ranks = jobs.map(\.rank)
         let (places, part) = try listPage(
             of: ranks.indices.sorted { ranks[$0] < ranks[$1] }, size: WardPages.rowsMax)
         var rows = [[Cell]]()
         var patients = [Identifier: Inpatient]()
-        for dose in places.map({ doses[$0] }) {
-            let stay = dose.stay.stored.row.record
+        for job in places.map({ jobs[$0] }) {
+            let stay = job.stay.stored.row.record
             let patient =
-                if let known = patients[stay] { known } else { try await inpatient(of: dose.stay) }
+                if let known = patients[stay] { known } else { try await inpatient(of: job.stay) }
             patients[stay] = patient
-            rows.append(try row(dose, of: patient))
+            let whose: [Cell] = [.text(job.bed), .link(patient.name, "/patients/\(patient.id)")]
+            let what = try job.dose.map { try cells(of: $0.line, $0.alerts, patient: patient.id) }
+            rows.append(whose + (what ?? reviewCells(patient: patient.id)))
         }
-        let scheduled = doses.filter { $0.line.order.caveat == nil }.map(\.line.standing)
-        let due = scheduled.count { $0.state == .due }
-        let late = scheduled.count { $0.state == .late }
-        let missed = scheduled.map(\.missed).reduce(0, +)
-        let lead = localized("Due: \(due). Late: \(late). Missed in the last 24 hours: \(missed).")
+        let lines = jobs.compactMap { $0.dose?.line }
+        let due = lines.count { $0.state == .due }
+        let late = lines.count { $0.state == .late }
+        let omitted = lines.map(\.omitted.count).reduce(0, +)
+        let lead = localized("Due: \(due). Late: \(late). Omitted: \(omitted).")
         return await page(title: localized("Ward round"), kind: "desk") { html in
             html.styleSheet("care.css")
             html.paragraph(lead, style: "lead")
@@ -111,39 +133,53 @@ struct WardRound: CareHandler {
         _ = try reader.authorize(.opening, found)
     }
 
-    /// Audits the prescription, its dispenses and its doses.
-    private func row(_ dose: Dose, of patient: Inpatient) throws -> [Cell] {
-        let order = dose.line.order
+    private func reviewCells(patient: String) -> [Cell] {
+        [
+            .text(localized("Home medicines")), .status(localized("Not reviewed")), .text(nil),
+            .content {
+                $0.linkButton(
+                    localized("Review", context: "verb"), "/care/patients/\(patient)/reconcile")
+            },
+        ]
+    }
+
+    /// Audits the prescription, its dispenses and the doses that it shows.
+    private func cells(of item: RoundLine, _ alerts: OrderAlerts, patient: String) throws -> [Cell]
+    {
+        let order = item.order
         for stored in [order.stored] + order.dispenses.map(\.stored) { try audit(stored) }
-        for recorded in dose.line.doses { _ = try reader.authorize(.opening, recorded.found) }
-        let hasAlert = try dose.alerts.hasAlert(order.stored.row.record, for: reader)
+        for recorded in item.shownDoses { _ = try reader.authorize(.opening, recorded.found) }
+        let hasAlert = try alerts.hasAlert(order.stored.row.record, for: reader)
         let timing: (status: String, detail: String?) =
             switch order.wait {
             case .override: (localized("Awaits a doctor"), localized("do not give it"))
             case .countersignature: (localized("Awaits a countersignature"), nil)
-            case nil: dose.line.timing
+            case nil: item.timing
             }
+        let directions = item.directions(atMs: nowMs)
+        let omission = item.omission
+        let mayDecide = omission != nil && care.may(CareRoles.doctors)
+        let last = item.lastGiven.map { line(Local.minute($0.atMs), item.otherName(of: $0)) }
         return [
-            .text(dose.bed),
-            .link(patient.name, "/patients/\(patient.id)"),
             .content { html in
                 html.text(order.title + " ")
                 if hasAlert { html.status(localized("Severe alert"), isUrgent: true) }
-                html.paragraph(order.directions ?? "", style: "source")
+                html.paragraph(directions ?? "", style: "source")
             },
             .content { html in
-                let isLate = order.caveat == nil && dose.line.standing.state == .late
-                html.status(timing.status, isUrgent: isLate || order.wait != nil)
-                if let missed = dose.line.missed {
+                html.status(timing.status, isUrgent: item.state == .late || order.wait != nil)
+                if let omission {
                     html.text(" ")
-                    html.status(missed, isUrgent: true)
+                    html.status(omission.summary, isUrgent: true)
                 }
                 if let detail = timing.detail { html.paragraph(detail, style: "source") }
             },
-            .text(dose.line.given.first.map { Local.minute($0.atMs) } ?? localized("Not yet")),
-            .content {
-                $0.linkButton(
-                    localized("Record", context: "verb"), EntryForm.round.path(patient.id))
+            .text(last ?? localized("Not yet")),
+            .content { html in
+                html.linkButton(localized("Record", context: "verb"), EntryForm.round.path(patient))
+                guard mayDecide else { return }
+                html.text(" ")
+                html.linkButton(localized("Decide"), EntryForm.omitted.path(patient))
             },
         ]
     }
