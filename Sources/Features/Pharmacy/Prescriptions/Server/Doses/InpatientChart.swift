@@ -36,7 +36,7 @@ package struct InpatientChart: Sendable {
         let doses = try await RecordedDose.all(of: subjects, in: list, access)
         // An ended prescription matters only for omitted doses, which may depend on a page's zone.
         let orders = try await RoundOrder.all(in: list, doses: doses, during: stay, access).filter {
-            Local.zone == nil || RoundLine($0, during: stay, nowMs: nowMs + Self.settledMs) != nil
+            RoundLine($0, during: stay, nowMs: nowMs + Self.settledMs) != nil || Local.zone == nil
         }
         let current = orders.filter(\.entry.state.isCurrent)
         let sources = try Self.sources(of: current, subjects, reader)

@@ -1,7 +1,7 @@
 import CairnKit
 
-/// Lists each stay with whom to tell of its omitted doses. It runs no safety check, so an inbox does
-/// not wait for the charts of the round.
+/// Lists each stay with whom to tell of its omitted doses. It runs no safety check, so that an
+/// inbox does not wait for the charts of the round.
 struct OmittedDoseRule: WorklistRule {
     /// The omitted doses of one prescription.
     struct Finding: Sendable {

@@ -70,7 +70,7 @@ package struct RecordedDose: Sendable {
     static func all(of subjects: [Identifier], in list: MedicationList, _ access: AccessControl)
         async throws -> [RecordedDose]
     {
-        let found = try access.records.index.matching(type, clauses(subjects))
+        let found = try access.records.index.matching(Self.type, clauses(subjects))
         let opened = try await access.records.open(found.map(\.row), for: .rule, isDecided: true)
         return try await all(found, opened: opened, in: list, access)
     }
@@ -106,14 +106,12 @@ extension JSONView {
 }
 
 extension MedicationEntry {
-    /// What the formulary reads in its directions.
-    var words: Regimen.Words {
+    /// Its regimen in the current zone, with what the formulary reads in its directions.
+    var wardRegimen: Regimen {
         let medicine = ProposedMedicine(resource: json)
-        return Regimen.Words(
+        let words = Regimen.Words(
             frequency: medicine.frequency, isAsNeeded: medicine.isAsNeeded,
             isSingle: medicine.isSingle)
+        return regimen(zone: Local.zone, words: words)
     }
-
-    /// Its regimen in the current zone, also if that stands only in words.
-    var wardRegimen: Regimen { regimen(zone: Local.zone, words: words) }
 }

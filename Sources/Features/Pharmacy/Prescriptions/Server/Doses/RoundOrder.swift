@@ -3,22 +3,20 @@ import CairnKit
 /// One of this member's prescriptions that was in force during a visit, or is now.
 struct RoundOrder: Sendable {
     /// One version of it, whose regimen is read again only for another time zone.
-    struct Version: Sendable {
+    final class Version: Sendable {
         let entry: MedicationEntry
-        private let words: Regimen.Words
-        private let zoneName: String?
-        private let kept: Regimen
+        private let kept = Mutex<(zoneName: String?, regimen: Regimen)?>(nil)
 
-        init(_ entry: MedicationEntry) {
-            let words = entry.words
-            self.entry = entry
-            self.words = words
-            zoneName = Local.zone?.name
-            kept = entry.regimen(zone: Local.zone, words: words)
-        }
+        init(_ entry: MedicationEntry) { self.entry = entry }
 
         var regimen: Regimen {
-            Local.zone?.name == zoneName ? kept : entry.regimen(zone: Local.zone, words: words)
+            let zoneName = Local.zone?.name
+            if let known = kept.withLock({ $0 }), known.zoneName == zoneName {
+                return known.regimen
+            }
+            let read = entry.wardRegimen
+            kept.withLock { $0 = (zoneName, read) }
+            return read
         }
     }
 
@@ -73,7 +71,7 @@ struct RoundOrder: Sendable {
                 current: current, found: FoundRecord(row: row, data: data),
                 reference: row.reference,
                 ingredients: try await names.ingredients(of: entry.stored, entry.json),
-                spells: try await spells(of: current, history, sinceMs: stayMs, records),
+                spells: try await Self.spells(of: current, history, sinceMs: stayMs, records),
                 prescribedMs: min(authored?.highMs ?? entry.startMs ?? writtenMs, writtenMs),
                 writtenMs: writtenMs,
                 decidedMs: try await OmittedDoses.decidedMs(of: row, access))
@@ -107,10 +105,10 @@ struct RoundOrder: Sendable {
             guard next != dosage else { continue }
             if dosage != nil { spells[spells.count - 1].untilMs = row.lastUpdatedMs }
             dosage = next
-            guard let version, isActive else { continue }
+            guard let active = version, isActive else { continue }
             spells.append(
                 Spell(
-                    version: version.stored.row == entry.stored.row ? current : Version(version),
+                    version: active.stored.row == entry.stored.row ? current : Version(active),
                     resumedMs: row.version == 1 ? nil : row.lastUpdatedMs))
         }
         return spells
