@@ -43,6 +43,8 @@ struct TreatmentModel {
     private var isStopped = true
     private var writtenDay = 0
     private var endDay = Int.max
+    /// When the last course before this one ran out.
+    private var formerEndDay: Int?
     /// The next dose that has no record; `nil` if that is open, or a stat dose is settled.
     private var dueDay: Int? = 0
     private var omittedDays = [Int]()
@@ -93,6 +95,9 @@ struct TreatmentModel {
         let validDays = Self.supplyDays * (Self.repeats + 1)
         return isCurrent && day < writtenDay + validDays ? true : nil
     }
+
+    /// A prescription is valid through the day on which its course runs out.
+    var mayFormerBeAtPharmacy: Bool { day == formerEndDay }
 
     /// The headings under which the discharge letter may have it.
     var headings: Set<String> {
@@ -166,6 +171,7 @@ struct TreatmentModel {
     }
 
     private mutating func begin() {
+        if !isStopped { formerEndDay = endDay }
         wasPrescribed = true
         isStopped = false
         isHeld = false

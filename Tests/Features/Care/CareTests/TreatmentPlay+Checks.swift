@@ -77,7 +77,9 @@ extension TreatmentPlay {
         let all = page.pieces(from: "/pharmacy?prescription=", to: "</a>")
         for medicine in medicines {
             let model = medicine.model
-            let rows = all.filter { row in medicine.orders.contains { row.hasPrefix($0) } }
+            let orders =
+                model.mayFormerBeAtPharmacy ? [medicine.orders.last ?? ""] : medicine.orders
+            let rows = all.filter { row in orders.contains { row.hasPrefix($0) } }
             let offered = rows.filter { !$0.contains("On hold") }
             let shown = "the pharmacy has \(rows.map(\.withoutTags)) for \(medicine.names[0])"
             if model.isAtPharmacy == false {
