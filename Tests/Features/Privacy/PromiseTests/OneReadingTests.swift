@@ -24,8 +24,11 @@ import Testing
         /^\/fhir(?!.*\$summary)|\/(timeline|download)$/
     }
 
-    /// These offer only what a new record can refer to: the newest records of one Patient.
-    private static let pickers = ["plan", "referral", "opinion"].map { "/care/patients/{id}/" + $0 }
+    /// These offer only what they can act on: the newest records of one Patient, or the medicines
+    /// of this member.
+    private static let pickers = ["plan", "referral", "opinion", "hold"].map {
+        "/care/patients/{id}/" + $0
+    }
 
     /// Every GET route without parameters or with only a patient or a visit, so that a new one
     /// takes part by itself.

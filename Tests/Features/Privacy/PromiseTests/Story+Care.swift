@@ -172,7 +172,7 @@ extension Story {
         paths += [
             "appointment", "visit", "document", "note", "vitals", "score", "allergy", "plan",
             "problem", "referral", "opinion", "medicine", "medicines", "stop", "vaccination",
-            "death",
+            "death", "hold", "resume",
         ].map { "\(chart)/\($0)" }
     }
 

@@ -59,6 +59,7 @@ extension Story {
                         "MedicationDispense/\($0)"
                     }))
             paths += ["/fhir/MedicationDispense/\(dispense.id)", "/bill-dispense/\(dispense.id)"]
+            paths.append("/prescriptions/\(record.id)/sheet")
         }
         paths += ["/prescribe/\(ada)", "/patients/\(ada)?write=medicine"]
     }
