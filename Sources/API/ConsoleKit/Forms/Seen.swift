@@ -83,25 +83,31 @@ struct Seen: Sendable {
 
     // MARK: Fields
 
+    /// A review passes on what was typed in hidden fields of the same names. That is not what the
+    /// visible ones began with.
+    private static func key(of field: Field) -> UInt32 {
+        shortDigest(field.isVisible ? field.name : "hidden " + field.name)
+    }
+
     mutating func add(fields: [Field]) {
         for field in fields {
-            initials[Self.shortDigest(field.name)] = Self.shortDigest(field.initial)
+            initials[Self.key(of: field)] = Self.shortDigest(field.initial)
         }
     }
 
     mutating func removeFields() { initials = [:] }
 
     /// Whether the form had this field.
-    func includes(_ field: Field) -> Bool { initials[Self.shortDigest(field.name)] != nil }
+    func includes(_ field: Field) -> Bool { initials[Self.key(of: field)] != nil }
 
     /// Whether a field would now begin with another value than it did.
     func isOutdated(_ field: Field) -> Bool {
-        includes(field) && initials[Self.shortDigest(field.name)] != Self.shortDigest(field.initial)
+        includes(field) && initials[Self.key(of: field)] != Self.shortDigest(field.initial)
     }
 
     /// Whether the user left a field as it began.
     func isUntouched(_ field: Field, in typed: FormValues) -> Bool {
-        guard let initial = initials[Self.shortDigest(field.name)] else {
+        guard let initial = initials[Self.key(of: field)] else {
             return typed[field.name] == nil
         }
         return initial == Self.shortDigest(typed.list(field.name).joined(separator: "\n"))

@@ -17,6 +17,8 @@ package struct Dosage: Sendable {
     private var directions: String?
     /// The length of the course; `nil` for a medicine that is taken until it is stopped.
     package private(set) var days: Int?
+    /// The end of a course whose last day is only a part of one.
+    package var keptEndMs: Int64?
 
     private struct Frequency {
         let code: String
@@ -122,7 +124,8 @@ package struct Dosage: Sendable {
         if !isSingle, let bounds = rule?.period("boundsPeriod"), let start = bounds.startMs,
             let end = bounds.endMs
         {
-            days = max(1, Duration.milliseconds(end - start + 1).wholeDays)
+            let full = Duration.milliseconds(end - start + 1).wholeDays
+            days = whole.contains("for \(full + 1) day") ? full + 1 : max(1, full)
         }
         guard whole != text else { return }
         if amount != nil, whole.hasPrefix(text + "; ") {
@@ -176,7 +179,8 @@ package struct Dosage: Sendable {
 
     /// When a course that begins at `startMs` is over; `nil` if it is open-ended.
     package func endMs(startMs: Int64) -> Int64? {
-        (isSingle && !isAsNeeded ? 1 : days).map { startMs + Duration.days($0).signedMs }
+        if let keptEndMs { return keptEndMs }
+        return (isSingle && !isAsNeeded ? 1 : days).map { startMs + Duration.days($0).signedMs }
     }
 
     /// The FHIR Dosage of a course that begins at `startMs`.
