@@ -6,6 +6,9 @@ extension PrescriptionAPI {
     struct Waiting: Codable, Sendable {
         let prescription, medication: String
         let patient, unit: String?
+        /// Of one supply.
+        let quantity: Amount
+        /// Of all supplies together.
         let remaining: Amount
         let state: PrescriptionStatus
         let written: String

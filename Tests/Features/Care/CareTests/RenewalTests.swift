@@ -70,7 +70,52 @@ private struct Prescribing {
                 try await stoppedMeanwhile(Prescribing(clinic, isBasket: isBasket), colleague)
             }
             try await changedAtTheCounter(Prescribing(clinic, isBasket: false), pharmacist)
+            try await twoDesks(Prescribing(clinic, isBasket: false), pharmacist)
+            try await aChangeKeepsTheEnd(Prescribing(clinic, isBasket: false))
+            try await validityInTheClinicsDays(clinic)
         }
+    }
+
+    private func aChangeKeepsTheEnd(_ desk: Prescribing) async throws {
+        let first = try await desk.sign(["days": "7", "quantity": "7"])
+        let endMs = try await Regimen(desk.stored(first)).endMs
+        let change = ["changeReason": "Still high", "dose": "2", "days": "7", "quantity": "14"]
+        let second = try await desk.sign(change.merging(["change": first]) { $1 })
+        let kept = try await desk.stored(second)
+        #expect(endMs != nil && MedicationCourse(kept).endMs(after: []) == endMs.map { $0 + 999 })
+        let entry = Dosage.entry(of: kept)
+        #expect(entry.days == 7 && entry.dose == "2" && entry.directions == nil)
+        let third = try await desk.sign(change.merging(["change": second, "days": "8"]) { $1 })
+        let longer = try await Regimen(desk.stored(third)).endMs
+        #expect((longer ?? 0) >= (endMs ?? 0) + Duration.days(1).signedMs)
+    }
+
+    /// At any hour, the date in one of these zones is not that of UTC.
+    private func validityInTheClinicsDays(_ clinic: Clinic) async throws {
+        for (zone, offset) in [("Pacific/Kiritimati", "+14:00"), ("Pacific/Pago_Pago", "-11:00")] {
+            try await clinic.site.administrator.save(
+                "/setup/profile", ["zone": zone, "address": "1 Quay Street"])
+            let desk = try await Prescribing(clinic, isBasket: false)
+            let id = try await desk.sign(["until": "2090-01-01"])
+            let day = try await desk.stored(id).at("authoredOn")?.prefix(10) ?? ""
+            let reply = try await desk.doctor.post(
+                "/api/v1/prescriptions/token", json: #"{"prescription":"\#(id)"}"#)
+            let first = try #require(Instant.parse("\(day)T00:00:00\(offset)"))
+            let over = try #require(Instant.parse("2090-01-02T00:00:00\(offset)"))
+            #expect(reply.shows(Instant.format(first), Instant.format(over - 1)), "\(reply.text)")
+        }
+    }
+
+    private func twoDesks(_ desk: Prescribing, _ pharmacist: TestPerson) async throws {
+        let id = try await desk.sign(["repeats": "2"])
+        let path = "/pharmacy?prescription=\(id)"
+        let typed = ["quantity": "30", "product": "Amlodipine 5 mg tablets"]
+        let open = try await pharmacist.get(path)
+        try await pharmacist.save(path, pharmacist.get(path).passingOn(typed))
+        #expect(try await pharmacist.get("/pharmacy").shows("30 tablets, then 1 repeat"))
+        let refusal = try await pharmacist.post(path, form: open.passingOn(typed))
+        #expect(refusal.status == 409 && refusal.shows("A dispense was made"))
+        try await pharmacist.save(path, refusal.passingOn(typed))
     }
 
     private func kindAndValidity(_ clinic: Clinic, isBasket: Bool) async throws {

@@ -87,9 +87,11 @@ extension TreatmentPlay {
             } else if model.isHeld {
                 try require(offered.isEmpty, shown)
             } else if model.isAtPharmacy == true {
-                let left = medicine.quantity(ofDoseMg: medicine.doseMg) * model.suppliesLeft
+                let supply = " \(medicine.quantity(ofDoseMg: medicine.doseMg)) tablets"
+                let repeats = model.suppliesLeft - 1
+                let left = supply + (repeats == 0 ? " left" : ", then \(repeats) repeat")
                 let isRight = rows.count == 1 && offered.count == 1
-                try require(isRight && offered[0].contains(" \(left) tablets left"), shown)
+                try require(isRight && offered[0].contains(left), shown)
             }
         }
     }

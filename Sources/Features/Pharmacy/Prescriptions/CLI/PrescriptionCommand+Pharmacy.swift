@@ -14,7 +14,8 @@ extension PrescriptionCommand {
                 let lines = $0.prescriptions.map { line in
                     [
                         line.prescription, line.patient, line.medication,
-                        "\(line.remaining.words(line.unit)) left", line.state.words,
+                        line.remaining.left(inSuppliesOf: line.quantity, line.unit),
+                        line.state.words,
                     ].compactMap(\.self).joined(separator: "  ")
                 }
                 let more = "\($0.total) are waiting; for older ones add --page \((page ?? 1) + 1)"

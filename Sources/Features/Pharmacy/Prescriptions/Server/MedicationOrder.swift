@@ -55,6 +55,18 @@ struct MedicationOrder: Sendable {
 
     var medicine: String? { concept?.concept ?? json.reference("medicationReference")?.display }
 
+    var validity: PeriodView? { json["dispenseRequest"]?.period("validityPeriod") }
+
+    /// A bound of the validity. A plain date is a day where the prescription was written. The
+    /// offset is the record's own, so that the terms do not depend on who asks.
+    private func moment(of bound: String?, isEnd: Bool) -> Int64? {
+        guard let bound, let span = FHIRTime.span(Array(bound.utf8)[...]) else { return nil }
+        let written = json["authoredOn"]?.string ?? ""
+        let offset = Int(FHIRTime.span(Array(written.utf8)[...])?.offsetMinutes ?? 0)
+        let ms = isEnd ? span.highMs : span.lowMs
+        return span.hasTime ? ms : ms - Duration.minutes(offset).signedMs
+    }
+
     /// What the ledger is to enforce.
     ///
     /// - Throws: `NodeError` that says why it cannot be dispensed.
@@ -85,13 +97,12 @@ struct MedicationOrder: Sendable {
             throw Self.unfit(
                 "allows too many repeats", "allow at most \(PrescriptionContract.repeatsMax)")
         }
-        let validity = request?.period("validityPeriod")
         var terms = WirePrescriptionTerms()
         terms.quantity = amount.thousandths
         terms.repeats = repeats
         terms.held = status != "active"
-        terms.fromMs = UInt64(clamping: validity?.startMs ?? 0)
-        terms.untilMs = validity?.endMs.map { UInt64(max(1, $0)) } ?? 0
+        terms.fromMs = UInt64(clamping: moment(of: validity?.start, isEnd: false) ?? 0)
+        terms.untilMs = moment(of: validity?.end, isEnd: true).map { UInt64(max(1, $0)) } ?? 0
         guard terms.untilMs == 0 || terms.fromMs <= terms.untilMs else {
             throw Self.unfit("ends before it starts", "correct dispenseRequest.validityPeriod")
         }

@@ -67,7 +67,8 @@ extension PrescriptionHandler {
             prescription: stored.row.reference,
             medication: order.medicine ?? referred ?? "Unnamed medicine",
             patient: try await patientName(order), unit: order.unit,
-            remaining: Amount(entry.remaining), state: entry.status(atMs: ledger.nowMs),
+            quantity: Amount(entry.terms.quantity), remaining: Amount(entry.remaining),
+            state: entry.status(atMs: ledger.nowMs),
             written: Instant.format(stored.row.lastUpdatedMs))
     }
 

@@ -240,7 +240,7 @@ package struct BasketPrescription {
             warnings.append(lead + ": " + needed.shown(draft.usage?.unit))
         }
         if plan.repeats > 0, let until = draft.until,
-            until < FHIRTime.date(plan.lastRepeatMs(startMs: draft.startMs))
+            until < plan.lastRepeatDay(startMs: draft.startMs)
         {
             warnings.append(localized("It expires before its last repeat is due."))
         }

@@ -62,6 +62,7 @@ extension PrescriptionHandler {
         _ redeemed: Pharmacy.Redeemed, _ token: PrescriptionToken, _ values: FormValues
     ) async throws -> Response {
         guard values["quantity"] != nil || values["step"] != nil else {
+            forgetSeen()
             return try await counter(redeemed, token, values)
         }
         guard let quantity = values["quantity"].flatMap(Amount.init(typed:)) else {
@@ -106,7 +107,10 @@ extension PrescriptionHandler {
             key: values.idempotencyKey, as: pharmacist()
         ) { redeemed, supply in
             var supply = supply
-            guard redeemed.change(since: values) == nil else { throw Interruption(supply: supply) }
+            try await self.requireOwnSeen(token, values)
+            guard Self.news(of: redeemed, since: values).isEmpty else {
+                throw Interruption(supply: supply)
+            }
             // A reason is for the product that the page named, not for one scanned since.
             let wasNamed = values["named"] == supply.title ?? Self.noPack
             let isUnscanned = supply.title == nil && values["step"] != nil
@@ -120,6 +124,26 @@ extension PrescriptionHandler {
             }
             return try clearing(supply, check, by: values.override)
         }.fill
+    }
+
+    /// The form machinery compares a prescription that the address names. One behind a token may
+    /// be another member's or hidden from the pharmacist, and so its form has `versionFields`.
+    private func requireOwnSeen(_ token: PrescriptionToken, _ values: FormValues) async throws {
+        guard try ownID != nil, let row = try records.index.current(record: token.record) else {
+            return
+        }
+        try await requireSeen([row], values)
+    }
+
+    /// What has happened since a form was written. A colleague's dispense changes no version, and
+    /// the same click would hand over the next repeat.
+    private static func news(of redeemed: Pharmacy.Redeemed, since values: FormValues) -> [String] {
+        var news = [redeemed.change(since: values)].compactMap(\.self)
+        if let dispensed = values["dispensed"], dispensed != "\(redeemed.view.entry.dispensed)" {
+            news.append(
+                localized("A dispense was made or undone since you opened it. Check what is left."))
+        }
+        return news
     }
 
     /// A prescription, with the form to dispense from it if that is possible.
@@ -143,9 +167,8 @@ extension PrescriptionHandler {
             }
         }
         let check = try await self.check(redeemed, token, supply)
-        var fields =
-            try redeemed.versionFields + self.fields(view, token, values, supply)
-            + check.open.fields
+        var fields: [Field] = try ownID == nil ? redeemed.versionFields : []
+        fields += try self.fields(view, token, values, supply) + check.open.fields
         if let reason = check.open.reason(in: values.override) {
             fields[fields.count - 1].initial = reason
         }
@@ -167,15 +190,15 @@ extension PrescriptionHandler {
             html.terms(view)
         }
         var errors = problem.map { [FormError(nil, $0)] } ?? check.open.errors(in: values)
-        if let change = redeemed.change(since: values) {
-            errors.insert(FormError(nil, change), at: 0)
-        }
+        errors = Self.news(of: redeemed, since: values).map { FormError(nil, $0) } + errors
         if let supply, values["named"] == supply.title, supply.refusal(for: view) != nil,
             view.order.allowsSubstitution
         {
             errors.append(FormError("substitution", Reason.request))
         }
-        return await (check.patient.map(about) ?? context).page(form: form, errors: errors)
+        // As a draft, what was typed at an earlier step stays if the prescription changes.
+        return await (check.patient.map(about) ?? context)
+            .page(form: form, draft: FormValues(initial: fields), errors: errors)
     }
 
     private func fields(
@@ -194,6 +217,7 @@ extension PrescriptionHandler {
             initial: supply?.substitutionReason ?? "")
         var fields = [
             Field("step", "", .hidden, initial: "dispense"),
+            Field("dispensed", "", .hidden, initial: "\(view.entry.dispensed)"),
             Field("named", "", .hidden, initial: supply.map { $0.title ?? Self.noPack } ?? ""),
             Field(
                 "quantity", localized("Quantity"), isRequired: true,

@@ -37,9 +37,16 @@ struct FormerPrescription {
     func days(nowMs: Int64) -> Int? {
         guard kind != .longTerm else { return supplyDays }
         guard let days = Dosage.entry(of: order.json).days else { return nil }
+        return min(days, rest(from: nowMs)?.days ?? days)
+    }
+
+    /// What is left of a course that is changed. Its days are rounded up.
+    func rest(from startMs: Int64) -> (days: Int, endMs: Int64)? {
         let isWholeCourse = repeats == 0 || kind == .course && supplyDays == nil
-        guard isChange, isWholeCourse, let endMs = entry.endMs, endMs > nowMs else { return days }
-        return min(days, Duration.milliseconds(endMs - nowMs - 1).wholeDays + 1)
+        guard isChange, isWholeCourse, kind != .longTerm, Dosage.entry(of: order.json).days != nil,
+            let endMs = entry.regimen.endMs, endMs > startMs
+        else { return nil }
+        return (days: Duration.milliseconds(endMs - startMs - 1).wholeDays + 1, endMs: endMs)
     }
 
     /// Whether its coded timing says more than the form's fields can, such as a time of day.

@@ -107,10 +107,16 @@ extension HTML {
 }
 
 extension WirePrescriptionState {
-    /// What is left of the current supply, and how many follow it.
     func left(in unit: String?) -> String {
-        let repeats = remaining > 0 ? (remaining - 1) / max(terms.quantity, 1) : 0
-        let rest = Amount(remaining - repeats * terms.quantity).shown(unit)
+        Amount(remaining).left(inSuppliesOf: Amount(terms.quantity), unit)
+    }
+}
+
+extension Amount {
+    /// This remainder as what is left of the current supply, and how many follow it.
+    func left(inSuppliesOf supply: Amount, _ unit: String?) -> String {
+        let repeats = thousandths > 0 ? (thousandths - 1) / max(supply.thousandths, 1) : 0
+        let rest = Amount(thousandths - repeats * supply.thousandths).shown(unit)
         guard repeats > 0 else { return localized("\(rest) left") }
         let count = Int(clamping: repeats)
         return localized(
@@ -131,12 +137,16 @@ extension PrescriptionView {
     /// The quantity of one supply, the repeats and the validity.
     var supplyFacts: [(String, String?)] {
         let terms = entry.terms
-        func day(_ ms: UInt64) -> String { Local.day(bound: Int64(clamping: ms)) }
+        func day(_ ms: UInt64, written: String?) -> String {
+            written.map { Local.day($0) } ?? Local.day(bound: Int64(clamping: ms))
+        }
+        let first = day(terms.fromMs, written: order.validity?.start)
+        let last = day(terms.untilMs, written: order.validity?.end)
         let writtenMs = order.json["authoredOn"]?.string.flatMap(FHIRTime.range)?.highMs ?? 0
         let repeats =
             terms.repeats == 0 ? localized("None", context: "repeats") : "\(terms.repeats)"
-        let from: String? = terms.fromMs > max(writtenMs, 0) ? day(terms.fromMs) : nil
-        let until = terms.untilMs == 0 ? localized("No end date") : day(terms.untilMs)
+        let from: String? = terms.fromMs > max(writtenMs, 0) ? first : nil
+        let until = terms.untilMs == 0 ? localized("No end date") : last
         return [
             (localized("Quantity"), shown(terms.quantity)), (localized("Repeats"), repeats),
             (localized("Substitution"), order.allowsSubstitution ? nil : localized("Not allowed")),

@@ -223,7 +223,7 @@ extension HTML {
         guard !list.prescriptions.isEmpty || !list.complete || page != nil else { return }
         let items = list.prescriptions.map { line in
             let details = [
-                line.medication, localized("\(line.remaining.shown(line.unit)) left"),
+                line.medication, line.remaining.left(inSuppliesOf: line.quantity, line.unit),
                 Local.day(Instant.parse(line.written) ?? 0),
             ]
             let id = String(line.prescription.trimmingPrefix("MedicationRequest/"))

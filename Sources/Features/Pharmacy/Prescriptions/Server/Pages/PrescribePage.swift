@@ -24,7 +24,10 @@ extension PrescriptionHandler {
     func fields(_ former: FormerPrescription?) async -> [Field] {
         let order = former?.order
         let unit = order.map { $0.unit ?? "" } ?? Self.usualUnit
-        let days = former?.days(nowMs: Int64(clamping: ledger.nowMs))
+        let nowMs = Int64(clamping: ledger.nowMs)
+        let days = former?.days(nowMs: nowMs)
+        // Each repeat would prolong what is left of a course.
+        let repeats: Int = former?.rest(from: nowMs) == nil ? former?.repeats ?? 0 : 0
         var fields =
             Field(
                 "medication", localized("Medicine"), isRequired: true,
@@ -43,7 +46,7 @@ extension PrescriptionHandler {
             Field(
                 "repeats", localized("Repeats"), .integer(0...Int(PrescriptionContract.repeatsMax)),
                 hint: localized("Supplies after the first."),
-                initial: "\(former?.repeats ?? 0)"),
+                initial: "\(repeats)"),
         ]
         fields += TreatmentPlan.fields
         fields.append(

@@ -19,8 +19,7 @@ extension PrescriptionHandler {
         _ former: FormerPrescription?, at time: EntryTime
     ) throws -> Draft {
         let (quantity, usage, needed) = try quantities(values, dosage)
-        let today = FHIRTime.date(Int64(clamping: ledger.nowMs))
-        if let until = values["until"], until < (time.isPast ? time.day : today) {
+        if let until = values["until"], until < time.day {
             throw FormError("until", localized("Enter today or a later day."))
         }
         if values["endless"] != nil, values["until"] != nil {
@@ -45,6 +44,8 @@ extension PrescriptionHandler {
             draft.atMs = atMs
             draft.isReviewed = true
         }
+        let startMs = draft.startMs
+        draft.plan.keepEnd(of: former, startMs: startMs)
         return draft
     }
 
@@ -91,7 +92,7 @@ extension PrescriptionHandler {
         let values: FormValues
         let quantity: Amount
         let unit: String?
-        let plan: TreatmentPlan
+        var plan: TreatmentPlan
         let usage: MedicineUsage?
         /// For the duration that was entered.
         let needed: Amount?
@@ -129,12 +130,7 @@ extension PrescriptionHandler {
 
         var startMs: Int64 { deferredMs ?? writtenMs }
         var until: String? { plan.lastDay(values, startMs: startMs) }
-
-        /// The ledger reads its days in UTC, where the clinic's today may not have begun.
-        var validity: JSONObject {
-            let first = min(written.day, FHIRTime.date(Int64(clamping: atMs)))
-            return JSONObject(["start": first, "end": until])
-        }
+        var validity: JSONObject { JSONObject(["start": written.day, "end": until]) }
     }
 
     /// What an earlier submission of the same review has stored.

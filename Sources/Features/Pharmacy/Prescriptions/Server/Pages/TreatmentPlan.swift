@@ -25,7 +25,7 @@ struct TreatmentPlan {
     /// `nil` if the directions do not tell.
     let kind: Kind?
     /// Without an end for a long-term medicine.
-    let dosage: Dosage
+    private(set) var dosage: Dosage
     let repeats: Int
     /// The duration that was entered, if it is that of one supply and not of the whole treatment.
     let statedSupplyDays: Int?
@@ -91,23 +91,31 @@ struct TreatmentPlan {
         return repeats > 0 && days * (repeats + 1) >= 2 * packDays ? .longTerm : .course
     }
 
-    /// When the last repeat falls due, if the first supply is collected at `startMs`.
-    func lastRepeatMs(startMs: Int64) -> Int64 {
-        Self.adding(days: (supplyDays ?? 0) * repeats, to: startMs)
+    /// A change that keeps the suggested duration keeps the course's end.
+    mutating func keepEnd(of former: FormerPrescription?, startMs: Int64) {
+        guard statedSupplyDays == nil, let rest = former?.rest(from: startMs),
+            rest.days == dosage.days
+        else { return }
+        dosage.keptEndMs = rest.endMs
     }
 
-    /// The last day on which it can be dispensed, in UTC; `nil` for no end.
+    /// The day on which the last repeat falls due, if the first supply is collected at `startMs`.
+    func lastRepeatDay(startMs: Int64) -> String {
+        EntryTime(nowMs: Self.adding(days: (supplyDays ?? 0) * repeats, to: startMs)).day
+    }
+
+    /// The last day on which it can be dispensed, in the clinic's zone; `nil` for no end.
     func lastDay(_ values: FormValues, startMs: Int64) -> String? {
         var days = max(Self.collectionDays, supplyDays ?? 0) + (supplyDays ?? 0) * repeats
         if supplyDays == nil, repeats > 0 {
             days = max(Self.yearDays, Self.monthDays * (repeats + 1))
         }
-        let usual = FHIRTime.date(Self.adding(days: days, to: startMs))
+        let usual = EntryTime(nowMs: Self.adding(days: days, to: startMs)).day
         let asked: String? = values["endless"] == nil ? values["until"] ?? usual : nil
         // A repeat begins a course again. Otherwise nothing is dispensed for a finished one.
         let isRepeated = repeats > 0 && (statedSupplyDays != nil || dosage.isSingle)
         let endMs = isRepeated ? nil : dosage.endMs(startMs: startMs)
-        return [asked, endMs.map { FHIRTime.date($0) }].compactMap(\.self).min()
+        return [asked, endMs.map { EntryTime(nowMs: $0).day }].compactMap(\.self).min()
     }
 
     private static func adding(days: Int, to startMs: Int64) -> Int64 {
@@ -122,7 +130,8 @@ struct TreatmentPlan {
         guard let endMs = dosage.endMs(startMs: startMs) else {
             return localized("No duration was read: it stays current until it is stopped.")
         }
-        let end = localized("A course: it ends on \(Local.day(endMs)).")
+        let time = dosage.keptEndMs == nil ? Local.day(endMs) : Local.minute(endMs)
+        let end = localized("A course: it ends on \(time).")
         guard statedSupplyDays != nil else { return end }
         return end + " " + localized("A repeat that is collected prolongs it.")
     }
