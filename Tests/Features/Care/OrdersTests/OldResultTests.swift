@@ -45,6 +45,74 @@ import Testing
         }
     }
 
+    private func coded(_ codes: String...) -> String {
+        let codings = codes.map { #"{"system":"http://loinc.org","code":"\#($0)"}"# }
+        return #""code":{"coding":[\#(codings.joined(separator: ","))]}"#
+    }
+
+    private func quantity(_ value: Double, _ unit: String, and more: String = "") -> String {
+        #","valueQuantity":{"value":\#(value),"system":"http://unitsofmeasure.org","#
+            + #""code":"\#(unit)"\#(more)}"#
+    }
+
+    /// By id, results that the index could mistake for harmless ones.
+    private var criticalForms: [String: String] {
+        let potassium = coded("2823-3")
+        let glucose = coded("2345-7")
+        let high = quantity(7.5, "mmol/L")
+        let flag = #","interpretation":[{"coding":[{"code":"AA"}]}]"#
+        var forms = [String: String]()
+        forms["adult"] = potassium + quantity(6.3, "mmol/L")
+        forms["above"] = potassium + quantity(6.2, "mmol/L", and: #","comparator":">""#)
+        forms["below"] = potassium + quantity(2.8, "mmol/L", and: #","comparator":"<""#)
+        forms["flagged"] = potassium + quantity(4.1, "mmol/L") + flag
+        forms["text"] = potassium + #","valueString":"7.5 mmol/L""#
+        forms["unitless"] = potassium + #","valueQuantity":{"value":7.5}"#
+        forms["converted"] = coded("718-7") + quantity(15, "g/L")
+        forms["twoUnits"] = glucose + quantity(100, "mmol/l", and: #","unit":"mg/dL""#)
+        forms["otherCode"] = coded("600-7", "6298-4") + high
+        forms["named"] = #""code":{"text":"Potassium"}"# + high
+        forms["component"] = coded("24321-2") + #","component":[{\#(potassium)\#(high)}]"#
+        return forms
+    }
+
+    @Test func normalOldResultsAreNotOpenedOnWriteOrAtARebuild() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let ward = try await Ward(network)
+            let node = ward.site.node
+            let taken = Instant.format(Int64(network.nowMs) - Duration.days(400).signedMs)
+            let old = #""status":"final","effectiveDateTime":"\#(taken)","#
+            let critical = criticalForms
+            let harmless: [String] = [
+                coded("2823-3") + quantity(6.2, "mmol/L"),
+                coded("2345-7") + quantity(5.5, "mmol/L"),
+                coded("718-7") + #","valueQuantity":{"value":14,"unit":"g/dL"}"#,
+                coded("2093-3") + quantity(900, "mg/dL"),
+            ]
+            var records = [(reference: String, elements: String)]()
+            for (id, form) in critical { records.append(("Observation/\(id)", old + form)) }
+            for number in 0..<200 {
+                records.append(("Observation/n\(number)", old + harmless[number % harmless.count]))
+            }
+            try await ward.write(records)
+
+            for isRebuild in [false, true] {
+                let before = try node.workCounts()
+                if isRebuild {
+                    let changed = CatalogueStore.starterBytes + Array("\n# Reviewed\n".utf8)
+                    let path = ward.site.directory.path + "/" + CatalogueStore.fileName
+                    try FileSystem.write(changed, to: path, mode: 0o600)
+                }
+                let waiting = try await node.oldResults.all()
+                #expect(Set(waiting.map(\.row.fhirID)) == Set(critical.keys))
+                #expect(try (node.workCounts() - before).openedVersions < 100)
+            }
+            let candidates = try OldResultRule(results: node.criticalResults).candidates()
+                .flatMap { try node.access.records.index.all($0.type, $0.clauses) }
+            #expect(Set(candidates.map(\.row.fhirID)) == Set(critical.keys))
+        }
+    }
+
     @Test func onlyOnePageOfResultsOpensCharts() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let ward = try await Ward(network)

@@ -19,6 +19,14 @@ struct Analyte: Sendable {
             }
         }
 
+        /// The values that are within the range of every patient.
+        func narrowest(_ kind: Limit) -> ValueRange {
+            let ranges = analyte.rules[kind, default: []].map(\.range)
+            return ValueRange(
+                ranges.compactMap(\.low).map(converted).max(),
+                ranges.compactMap(\.high).map(converted).min())
+        }
+
         /// To four digits, so that the limit that is shown is the one that is applied.
         private func converted(_ limit: Double) -> Double {
             guard factor != 1 else { return limit }
@@ -33,6 +41,10 @@ struct Analyte: Sendable {
     let name: String
     var unit = ""
     var ucum = ""
+    /// In LOINC, or `system|code` for local ones.
+    var otherCodes: [String] = []
+    /// As the catalogue spells them.
+    var otherUnits: [String] = []
     /// By folded unit: what a value is multiplied by to be in `unit`. UCUM's own conversions would
     /// turn an HbA1c of 48 mmol/mol into a normal 4.8 %.
     var factors: [String: Double] = [:]

@@ -52,6 +52,8 @@ struct Catalogue: Sendable {
     var named: [Set<Substring>: Analyte] = [:]
     /// By code: the keys and values of each section, and its `name`.
     var definitions: [String: [String: String]] = [:]
+    /// For `analytes`.
+    var criticalScreen = CriticalScreen([:])
 
     private static let fillers: Set<Substring> = [
         "serum", "plasma", "blood", "whole", "venous", "level", "specimen", "in", "or", "s", "p",

@@ -123,7 +123,9 @@ struct CatalogueFile {
                 guard parts.count == 2, let factor = Double(plain: parts[1]), factor > 0 else {
                     throw fault("\"\(item)\" is not a unit with its factor, such as g/L: 0.1")
                 }
-                section.analyte.factors[Analyte.folded(Self.unquoted(parts[0]))] = factor
+                let unit = Self.unquoted(parts[0])
+                section.analyte.otherUnits.append(unit)
+                section.analyte.factors[Analyte.folded(unit)] = factor
             }
         case "department":
             section.department = Department(rawValue: value.lowercased())
@@ -237,6 +239,7 @@ struct CatalogueFile {
                 catalogue.entries.append(entry)
             }
         }
+        catalogue.criticalScreen = CriticalScreen(catalogue.analytes)
         return catalogue
     }
 
@@ -246,6 +249,7 @@ struct CatalogueFile {
             if analyte.rules.isEmpty, section.department != nil { return nil }
             throw fault("\(analyte.name) needs a unit, or a department and no ranges")
         }
+        analyte.otherCodes = section.lists["other codes", default: []]
         if analyte.ucum.isEmpty { analyte.ucum = analyte.unit }
         // UCUM's braces hold a comment, and no unit.
         if analyte.unit.hasPrefix("{"), analyte.unit.hasSuffix("}") { analyte.unit = "" }

@@ -29,7 +29,12 @@ struct OldResultRule: WorklistRule {
     }
 
     func candidates() -> [IndexQuery] {
-        ResultPart.types.map { IndexQuery(type: $0, clauses: lately($0)) }
+        let screen = access.testCatalogue.criticalScreen
+        let screened: [IndexClause] = screen.fitsQuery ? [screen.clause] : []
+        return [
+            IndexQuery(type: "DiagnosticReport", clauses: lately("DiagnosticReport")),
+            IndexQuery(type: "Observation", clauses: lately("Observation") + screened),
+        ]
     }
 
     func follows(_ change: FoundRecord) -> Bool {
@@ -74,8 +79,7 @@ struct OldResultRule: WorklistRule {
         else { return nil }
         let stored = try await access.records.open(found.row, for: .rule, isDecided: true)
         let part = try await access.part(stored)
-        guard part.isCritical, !part.isPlaceholder,
-            try index.holds([Self.suspect(found.row.type)], found), try index.mayBeHistory(found),
+        guard part.isCritical, !part.isPlaceholder, try index.mayBeHistory(found),
             try !results.acknowledgements.has(found.row, orValues: part.valueIDs, index)
         else { return nil }
         let order = try await access.order(of: part, nil)
@@ -85,19 +89,8 @@ struct OldResultRule: WorklistRule {
     /// False if neither its sender nor the catalogue can call a result critical, which spares an
     /// import the opening of most.
     private func mayBeCritical(_ found: FoundRecord) throws -> Bool {
-        let analytes = access.testCatalogue.analytes
-        // Without a LOINC code, the catalogue goes by the test's name.
-        var hasLOINC = false
-        for entry in try index.ask({ try $0.entries(found.row.record) }) {
-            if entry.parameter == OrdersFeature.flaggedParameter { return true }
-            if entry.parameter.hasPrefix("component-") { return true }
-            guard entry.parameter == "code", case .token(let system, let code) = entry.value else {
-                continue
-            }
-            let analyte = analytes[code] ?? analytes["\(system ?? "")|\(code)"]
-            if analyte?.rules[.critical] != nil { return true }
-            if system == Catalogue.loinc { hasLOINC = true }
-        }
-        return !hasLOINC
+        let entries = try index.ask { try $0.entries(found.row.record) }
+        return Self.suspect(found.row.type).holds(for: entries)
+            && access.testCatalogue.criticalScreen.clause.holds(for: entries)
     }
 }
