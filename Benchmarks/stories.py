@@ -74,7 +74,7 @@ def recall(stage: Stage, turn: int) -> None:
 def ward(stage: Stage, turn: int) -> None:
     nurse, chart = stage.users["nurse"], f"/care/patients/ward-{turn}"
     with stage.meter.measure("nurse: record a dose"):
-        nurse.submit(f"{chart}/round", {f"order-ward-{turn}-medicine-1-1.outcome": "given", "time": typed_time()})
+        nurse.submit(f"{chart}/round", {f"order-ward-{turn}-medicine-1.outcome": "given", "time": typed_time()})
     for name, path in ("", chart), (" (long chart)", f"/care/patients/{LONG}"):
         with stage.meter.measure(f"nurse: record vital signs{name}"):
             nurse.submit(f"{path}/vitals", {"pulse": "74", "temperature": "36.9", "time": typed_time()})

@@ -4,6 +4,7 @@ import Testing
 
 /// One member with its staff, and Patient/41 with her account.
 struct Clinic {
+    let network: TestNetwork
     let site: TestMember
     let doctor, nurse, clerk, patient: TestPerson
 
@@ -12,7 +13,7 @@ struct Clinic {
             let site = net[0]
             try await body(
                 Clinic(
-                    site: site, doctor: site.enrol(.practitioner, name: "Dr. Osei"),
+                    network: net, site: site, doctor: site.enrol(.practitioner, name: "Dr. Osei"),
                     nurse: site.enrol(.nurse), clerk: site.enrol(.registrationClerk),
                     patient: site.enrolPatient(
                         "41", #","name":[{"family":"Reed"}],"birthDate":"1980-02-03""#)))

@@ -70,7 +70,7 @@ import Testing
     @Test func aNursesOrderIsGivenOnlyOnceItIsCountersigned() async throws {
         try await Clinic.with { clinic in
             try await prescribe("m", "Morphine", #"{"text":"5 mg sc q4h"}"#, as: clinic.nurse)
-            let refused = try await give("m-1", "5 mg", minutes: 0, reason: "Pain", clinic)
+            let refused = try await give("m", "5 mg", minutes: 0, reason: "Pain", clinic)
             #expect(refused.shows("countersigns"), "\(refused.text)")
             try await clinic.doctor.wait("/inbox", for: "needs a countersignature")
             let path = "/prescriptions/m/countersign"
@@ -80,7 +80,7 @@ import Testing
             try await clinic.doctor.save(path, ["version": "1"])
             let read = try await clinic.nurse.get("/fhir/MedicationRequest/m").text
             _ = try await clinic.nurse.put("/fhir/MedicationRequest/m", json: read)
-            #expect(try await give("m-3", "5 mg", minutes: 0, clinic).status == 204)
+            #expect(try await give("m", "5 mg", minutes: 0, clinic).status == 204)
         }
     }
 
@@ -111,7 +111,7 @@ import Testing
             let warning = try await report("completed", of: "f", clinic).header("warning")
             #expect(warning?.contains("Tell a doctor") == true)
             try await clinic.doctor.wait("/inbox", for: "was given although")
-            for order in ["a-1", "f-1"] {
+            for order in ["a", "f"] {
                 let refused = try await give(order, "500 mg", minutes: 0, reason: "Due", clinic)
                 #expect(refused.shows("until a prescriber overrides"), "\(refused.text)")
             }
@@ -141,7 +141,7 @@ import Testing
             }
             try await clinic.site.put(
                 "Encounter", "e", stay.replacing("in-progress", with: "finished"))
-            let asked = try await give("m-1", "1 g", minutes: 0, clinic)
+            let asked = try await give("m", "1 g", minutes: 0, clinic)
             #expect(asked.status != 204 && asked.shows("discharged"), "\(asked.text)")
         }
     }
@@ -168,20 +168,20 @@ import Testing
             _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
 
             try await record("other", hidden("Dolutegravir"), minutes: -1_210)
-            #expect(try await give("p-1", "1 g", minutes: -1_200, clinic).status == 204)
+            #expect(try await give("p", "1 g", minutes: -1_200, clinic).status == 204)
             for hours: Int64 in [15, 10, 5] {
                 try await record("h\(hours)", hidden("Acetaminophen"), minutes: -60 * hours)
             }
-            let fifth = try await give("p-1", "1 g", minutes: 0, clinic)
+            let fifth = try await give("p", "1 g", minutes: 0, clinic)
             #expect(fifth.shows("doses that you may not read", "say why"), "\(fifth.text)")
             #expect(!fifth.shows("5000 mg") && !fifth.shows("Acetaminophen"))
-            #expect(try await give("p-1", "1 g", minutes: 0, reason: "Asked", clinic).status == 204)
+            #expect(try await give("p", "1 g", minutes: 0, reason: "Asked", clinic).status == 204)
             let issue = try #require(await clinic.doctor.find("DetectedIssue").first)
             #expect(issue.items("implicated").count == 1)
 
             let request = #","request":{"reference":"MedicationRequest/m"}"#
             try await record("early", hidden("Amoxicillin") + request, minutes: -270)
-            let soon = try await give("m-1", "1 g", minutes: 0, clinic)
+            let soon = try await give("m", "1 g", minutes: 0, clinic)
             #expect(soon.shows("doses that you may not read"), "\(soon.text)")
             try await clinic.site.put(
                 "Encounter", "e",
@@ -195,7 +195,7 @@ import Testing
 
             let code = #""medicationCodeableConcept":{"coding":[{"system":"urn:x","code":"7"}]}"#
             try await record("coded", code, minutes: -30)
-            #expect(try await give("m-1", "1 g", minutes: 0, clinic).shows("names no medicine"))
+            #expect(try await give("m", "1 g", minutes: 0, clinic).shows("names no medicine"))
         }
     }
 
@@ -208,12 +208,12 @@ import Testing
                 "p", "Paracetamol", #"{"text":"1 g po q4h prn",\#(most)}"#, days: 5,
                 as: clinic.doctor)
             for hours: Int64 in [21, 16, 11] {
-                #expect(try await give("p-1", "1 g", minutes: -60 * hours, clinic).status == 204)
+                #expect(try await give("p", "1 g", minutes: -60 * hours, clinic).status == 204)
             }
-            let fourth = try await give("p-1", "1 g", minutes: -360, clinic)
+            let fourth = try await give("p", "1 g", minutes: -360, clinic)
             #expect(fourth.shows("4000 mg of paracetamol in 24 hours", "3000 mg", "say why"))
             #expect(
-                try await give("p-1", "1 g", minutes: -360, reason: "Asked", clinic).status == 204)
+                try await give("p", "1 g", minutes: -360, reason: "Asked", clinic).status == 204)
             let issue = try #require(await clinic.doctor.find("DetectedIssue").first)
             #expect(issue.at("mitigation.action.text") == "Asked")
             #expect(issue.at("mitigation.author.identifier.value") == "\(clinic.nurse.id)")
@@ -224,7 +224,7 @@ import Testing
                     + #""medicationCodeableConcept":{"text":"Acetaminophen infusion"},"#
                     + #""dosage":{"dose":{"value":1000,"unit":"mg"}},"#
                     + #""effectiveDateTime":"\#(moment(inMinutes: -20))""#)
-            let soon = try await give("p-1", "1 g", minutes: 0, clinic)
+            let soon = try await give("p", "1 g", minutes: 0, clinic)
             #expect(soon.shows("2000 mg of paracetamol within four hours"), "\(soon.text)")
         }
     }
@@ -238,7 +238,7 @@ import Testing
                 #"{"text":"500 mg","timing":{"code":{"coding":[{"code":"TID"}]}},"#
                 + #""doseAndRate":[{"doseQuantity":{"value":500,"unit":"mg"}}]}"#
             try await prescribe("m", "Cefalexin", dosage, as: clinic.doctor)
-            let refused = try await give("m-1", "500 mg", minutes: -480, reason: "Due", clinic)
+            let refused = try await give("m", "500 mg", minutes: -480, reason: "Due", clinic)
             #expect(refused.shows("until a prescriber overrides"), "\(refused.text)")
             try await clinic.doctor.save(
                 "/prescriptions/m/override",
@@ -249,7 +249,7 @@ import Testing
             let page = try await clinic.nurse.get(Self.round)
             #expect(page.shows("Overridden by Dr. Osei: Tolerated before") && !page.shows("⚠"))
             for minutes: Int64 in [-480, 0] {
-                #expect(try await give("m-1", "500 mg", minutes: minutes, clinic).status == 204)
+                #expect(try await give("m", "500 mg", minutes: minutes, clinic).status == 204)
             }
         }
     }
@@ -264,13 +264,13 @@ import Testing
             try await prescribe("m", "Amoxicillin", #"{"text":"1 g iv q8h"}"#, as: clinic.doctor)
             let before = try await clinic.nurse.get("/care/round")
             #expect(before.shows("Reed", "Late: 1", "1 dose omitted"), "\(before.text)")
-            #expect(try await give("m-1", "1 g", minutes: 0, clinic).status == 204)
+            #expect(try await give("m", "1 g", minutes: 0, clinic).status == 204)
             let after = try await clinic.nurse.get("/care/round")
             #expect(after.shows("Late: 0", "1 dose omitted") && !after.shows("Severe alert"))
             let daily = #"{"text":"20 mg daily"}"#
             try await prescribe("x", "Methotrexate", daily, days: 3, as: clinic.doctor)
             #expect(try await clinic.nurse.get("/care/round").shows("Severe alert"))
-            #expect(try await give("x-1", "20 mg", minutes: 0, clinic).shows("say why"))
+            #expect(try await give("x", "20 mg", minutes: 0, clinic).shows("say why"))
         }
     }
 }

@@ -41,8 +41,8 @@ import Testing
     ) async throws -> TestReply {
         let path = "/care/patients/\(patient)/round"
         var form = [
-            "order-\(order)-1.outcome": outcome, "order-\(order)-1.dose": dose,
-            "order-\(order)-1.reason": "As agreed", "time": moment(inMinutes: -60 * hoursAgo),
+            "order-\(order).outcome": outcome, "order-\(order).dose": dose,
+            "order-\(order).reason": "As agreed", "time": moment(inMinutes: -60 * hoursAgo),
         ]
         let reply = try await clinic.nurse.post(path, form: form)
         guard isConfirmed,
@@ -111,6 +111,70 @@ import Testing
                 })
             let inbox = try await clinic.doctor.get("/inbox")
             #expect(inbox.shows("Many inpatients") && !inbox.shows(Self.notice), "\(inbox.text)")
+        }
+    }
+
+    @Test func aDoctorIsToldWithoutATimeZoneOrABedAndLongAfterwards() async throws {
+        try await Clinic.with { clinic in
+            let atEight = #"{"text":"5 mg","timing":{"repeat":{"timeOfDay":["08:00:00"]}}}"#
+            let daily = order("Amlodipine", atEight, for: "1", hoursAgo: 72)
+            try await clinic.putAll([
+                ("Patient", "1", ""),
+                ("Encounter", "1", stay(of: "1").replacing("+00:00", with: "Z")),
+                ("MedicationRequest", "daily", daily.replacing("+00:00", with: "Z")),
+            ])
+            #expect(try await clinic.doctor.get("/inbox").shows("has a time zone"))
+            try await clinic.site.put(
+                "Encounter", "1", stay(of: "1").replacing("+00:00", with: "+10:00"))
+            #expect(try await !clinic.doctor.get("/inbox").shows("has a time zone"))
+            #expect(try await notices(clinic) == 1)
+            try await clinic.doctor.save("/care/patients/1/omitted", ["decision-daily": "Noted"])
+
+            let stat = #"{"text":"2 g iv stat","timing":{"repeat":{"count":1}}}"#
+            func visit(_ id: String, _ kind: String, _ status: String) async throws {
+                try await clinic.site.put(
+                    "Encounter", id, stay(of: id, status: status).replacing("IMP", with: kind))
+            }
+            let visits = [("2", "EMER"), ("3", "AMB")]
+            for (id, kind) in visits {
+                try await clinic.site.put("Patient", id)
+                try await visit(id, kind, "in-progress")
+                try await clinic.site.put(
+                    "MedicationRequest", id, order("Ceftriaxone", stat, for: id, hoursAgo: 2))
+            }
+            #expect(try await notices(clinic) == 2)
+            for (id, kind) in visits + [("1", "IMP")] { try await visit(id, kind, "finished") }
+            try await clinic.network.pass(days: 40)
+            #expect(try await notices(clinic) == 1)
+            try await clinic.doctor.save("/care/patients/2/omitted", ["decision-2": "Recalled"])
+            #expect(try await notices(clinic) == 0)
+        }
+    }
+
+    @Test func theRoundKeepsItsTypingAndAsksAboutTwoDosesAtOnce() async throws {
+        try await Clinic.with { clinic in
+            func prescribe(_ id: String, _ dose: String) async throws {
+                try await clinic.site.put(
+                    "MedicationRequest", id,
+                    order("Amlodipine", text("\(dose) po once a day"), for: "1", hoursAgo: 1))
+            }
+            let path = "/care/patients/1/round"
+            try await admit("1", clinic)
+            try await prescribe("a", "5 mg")
+            try await prescribe("b", "2.5 mg")
+            let page = try await clinic.nurse.get(path)
+            var form = try OpenForm(path, in: page, of: clinic.nurse)
+            form["order-a.outcome"] = "given"
+            form["order-a.reason"] = "With breakfast"
+            try await prescribe("a", "2.5 mg")
+            let changed = try await form.send()
+            #expect(changed.status == 409 && changed.shows("changed by"), "\(changed.text)")
+            form = try form.returned(in: changed)
+            #expect(form["order-a.reason"] == "With breakfast")
+            form["order-b.outcome"] = "given"
+            form["order-b.reason"] = "With breakfast"
+            let both = try await form.send()
+            #expect(both.shows("check that another is due"), "\(both.text)")
         }
     }
 

@@ -75,7 +75,7 @@ import Testing
             try await nurse.save(
                 Self.chart + "vitals", ["systolic": "70", "diastolic": "40", "time": moment()])
             #expect(try await nurse.get("/care/ward").shows("Reed", "NEWS2"))
-            let dose = ["order-m-1.outcome": "given", "order-m-1.dose": "50 mg", "time": moment()]
+            let dose = ["order-m.outcome": "given", "order-m.dose": "50 mg", "time": moment()]
             let asked = try await nurse.post(Self.chart + "round", form: dose)
             if asked.status != 204 {
                 let code = try #require(

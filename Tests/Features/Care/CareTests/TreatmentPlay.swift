@@ -242,9 +242,7 @@ struct TreatmentPlay {
     {
         let page = try await nurse.get(chart + "/round")
         var form = try OpenForm(chart + "/round", in: page, of: nurse)
-        let line = "order-\(medicine.orders.last ?? "")-"
-        let name = form.fields.first { $0.name.hasPrefix(line) }?.name ?? ""
-        let prefix = String(name.prefix { $0 != "." }) + "."
+        let prefix = "order-\(medicine.orders.last ?? "")."
         let dose = form[prefix + "dose"]
         try require(dose == "\(medicine.doseMg) mg", "the round suggests “\(dose)”")
         form[prefix + "outcome"] = act == .withhold ? "Withheld" : "given"

@@ -32,7 +32,7 @@ import Testing
                 try await nurse.post(
                     chart + "round",
                     form: [
-                        "order-m-1.outcome": outcome, "order-m-1.dose": dose,
+                        "order-m.outcome": outcome, "order-m.dose": dose,
                         "time": moment(inMinutes: minutes),
                     ])
             }
@@ -95,7 +95,7 @@ import Testing
                 let reply = try await post(path, form)
                 #expect(reply.status == 204, "\(reply.text)")
             }
-            try await save("/care/patients/41/round", "order-m-1.outcome=Refused")
+            try await save("/care/patients/41/round", "order-m.outcome=Refused")
             for path in [
                 "ward", "round", "beds", "patients/41/bed", "patients/41/round", "schedule",
                 "book", "sessions", "queue",

@@ -1,5 +1,6 @@
 import CairnKit
 import Orders
+import Prescriptions
 
 /// A Location, with the stay that occupies it. The caller may not be allowed to read the stay.
 private typealias Bed = (location: CareRecord, name: String, stay: CareRecord?)
@@ -7,21 +8,14 @@ private typealias Bed = (location: CareRecord, name: String, stay: CareRecord?)
 extension CareRecord {
     /// The Locations at which an Encounter's patient is now.
     var places: [String] {
-        json.items("location").filter(Self.isPresent).compactMap {
+        json.items("location").filter(\.isPresentPlace).compactMap {
             $0.reference("location")?.literal
         }
     }
 
-    /// Whether a Location is a bed.
-    var isBed: Bool { json["physicalType"]?.hasCode(["bd"]) == true }
-
-    private static func isPresent(_ place: JSONView) -> Bool {
-        place["status"]?.string ?? "active" == "active" && place["period"]?["end"] == nil
-    }
-
     func locations(endingAt end: String?) -> [JSONObject] {
         json.items("location").map { place in
-            guard Self.isPresent(place) else { return JSONObject(copying: place) }
+            guard place.isPresentPlace else { return JSONObject(copying: place) }
             let start = place["period"]?["start"]?.string
             let last = [LocalTime(start), LocalTime(end)].compactMap(\.self).max { $0.ms < $1.ms }
             return place.setting([
@@ -48,7 +42,7 @@ struct ActiveBeds: WorklistRule {
     func item(for found: FoundRecord, wasListed: Bool) async throws -> CareRecord? {
         guard follows(found) else { return nil }
         let location = try CareRecord(await records.open(found.row, for: .rule))
-        return location.isBed && location.json["status"]?.string == "active" ? location : nil
+        return location.json.isBed && location.json["status"]?.string == "active" ? location : nil
     }
 }
 

@@ -9,9 +9,7 @@ private struct CheckedLine {
 
     var order: MedicationEntry { item.order }
 
-    /// The prefix of this line's field names. It includes the order's version, so that no dose is
-    /// recorded against a changed order.
-    var prefix: String { "order-\(order.stored.row.fhirID)-\(order.stored.row.version)." }
+    var prefix: String { order.fieldPrefix }
 
     /// The step that a dose at this time belongs to, if there is exactly one.
     func step(atMs ms: Int64) -> Regimen.Step? {
@@ -93,12 +91,24 @@ private struct CheckedLine {
         if !check.isRecognised, item.lastGiven == nil {
             warnings.append(localized("it is not in the formulary, so check it yourself"))
         }
-        if let last = round.dose(tooCloseTo: ms, for: item, among: item.doses) {
-            let time = line(Local.minute(last.atMs), item.otherName(of: last))
-            warnings.append(localized("a dose was given on \(time); check that another is due"))
+        let titled = warnings.map { "\(order.title): \($0)." }
+        guard let last = round.dose(tooCloseTo: ms, for: item, among: item.doses) else {
+            return titled
         }
-        return warnings.map { "\(order.title): \($0)." }
+        return titled + [warning(ofDoseAt: last.atMs, named: item.otherName(of: last))]
     }
+
+    /// The question that another dose of one of its ingredients raises.
+    func warning(ofDoseAt ms: Int64, named name: String?) -> String {
+        let time = line(Local.minute(ms), name)
+        let text = localized("a dose was given on \(time); check that another is due")
+        return "\(order.title): \(text)."
+    }
+}
+
+extension MedicationEntry {
+    /// How the names of its fields on the round begin.
+    fileprivate var fieldPrefix: String { "order-\(stored.row.fhirID)." }
 }
 
 extension EntryForm {
@@ -114,6 +124,11 @@ extension EntryForm {
         next: { _ in "/care/round" },
         fields: { chart in
             let round = try await chart.round()
+            let call = chart.handler.call
+            // Before the fields are checked, which would tell only a part of what has changed.
+            if call.head.method == .post {
+                try await chart.requireSeen(round, FormValues(call))
+            }
             let lines = try await chart.checked(round.lines)
             let discharge = try await chart.discharge()
             chart.introduce { html in
@@ -160,17 +175,30 @@ extension Chart {
         return checked
     }
 
+    /// A chosen prescription may have another version or a successor by now, and a colleague may
+    /// have given a dose.
+    fileprivate func requireSeen(_ round: PatientRound, _ values: FormValues) async throws {
+        func isChosen(_ order: MedicationEntry) -> Bool {
+            (values[order.fieldPrefix + "outcome"] ?? "none") != "none"
+        }
+        let orders = round.medicines.filter(isChosen)
+        let successors = round.medicines.filter { entry in
+            let prior = entry.json.reference("priorPrescription")?.literal
+            return orders.contains { $0.stored.row.reference == prior }
+        }
+        var rows = (orders + successors).map(\.stored.row)
+        for line in round.lines where isChosen(line.order) {
+            rows += line.doses.prefix(Self.recentDosesMax).map(\.found.row)
+        }
+        try await handler.requireSeen(rows, values, as: handler.forRound().reader)
+    }
+
     fileprivate func administrations(_ values: FormValues) async throws -> [JSONObject] {
         let chosen = values.values.filter { $0.key.hasSuffix(".outcome") && $0.value != ["none"] }
         let round = try await round()
         let lines = try await checked(round.lines).filter { chosen[$0.prefix + "outcome"] != nil }
         let reader = try handler.forRound().reader
-        // The prescriptions may have another version now, and a colleague may have given a dose.
-        let orders = round.medicines.map(\.stored.row).filter { row in
-            chosen.keys.contains { $0.hasPrefix("order-\(row.fhirID)-") }
-        }
-        let doses = lines.flatMap { $0.item.doses.prefix(Self.recentDosesMax).map(\.found.row) }
-        try await handler.requireSeen(orders + doses, values, as: reader)
+        try await requireSeen(round, values)
         guard lines.count == chosen.count else {
             throw FormError(
                 nil,
@@ -183,12 +211,17 @@ extension Chart {
         var given = try round.given()
         let hidden = try await round.hiddenDoses(reader)
         var entries = [JSONObject]()
+        var together = [RoundLine]()
         for line in lines {
             let own = values.within(line.prefix)
             do {
                 let url = JSONObject.entryURL(entries.count)
                 entries.append(try administration(line, own, at: time, fullURL: url))
                 guard own["outcome"] == "given" else { continue }
+                if let other = together.first(where: line.item.sharesIngredient) {
+                    confirm([line.warning(ofDoseAt: atMs, named: other.order.title)])
+                }
+                together.append(line.item)
                 let alerts = try await check(
                     line, own, atMs: atMs, on: round, after: &given, hidden: hidden)
                 entries += try alerts.map { try issue($0, line, own, administration: url) }

@@ -53,15 +53,16 @@ extension EntryForm {
 }
 
 extension Chart {
-    /// Those of her open visits and her recent stays, by prescription.
+    /// Those of her open visits and of those that ended with some, by prescription.
     fileprivate func omittedDoses() async throws -> (all: [OmittedDoses], hasHidden: Bool) {
         let care = try handler.forRound()
-        let since = Instant.format(handler.nowMs - OmittedDoses.afterDischargeMs)
         let open = RecordReader.openVisitStates.joined(separator: ",")
         var stays = try await care.ownRecords("Encounter", of: patient, [("status", open)])
-        stays += try await care.ownRecords(
-            "Encounter", of: patient,
-            [("status", "finished"), ("class", "IMP"), ("_lastUpdated", "ge\(since)")])
+        let subjects = try care.reader.combined(patient.stored.row.record).subjects
+        for id in try await care.services[DueDoses.self].visitsWithOmissions(of: subjects) {
+            stays += try await care.ownRecords(
+                "Encounter", of: patient, [("_id", searchLiteral(id)), ("status", "finished")])
+        }
         var all = [OmittedDoses]()
         var hasHidden = false
         for stay in stays {

@@ -10,13 +10,18 @@ extension Notice.Kind {
         "doses-unrecorded", isAwaited: true,
         headline: "Many inpatients have doses that were omitted or not recorded"
     ) { _ in "many inpatients have doses that were omitted or not recorded: see the ward round" }
+    /// For all the patients whom it concerns.
+    static let dosesUntimed = Notice.Kind(
+        "doses-untimed", isAwaited: true,
+        headline: "Omitted doses may go unreported until the clinic's profile has a time zone"
+    ) { _ in "omitted doses may go unreported: have an administrator set the clinic's time zone" }
 }
 
 /// The inpatients' charts for the ward round, and the doctors' notices of omitted doses. It renews
 /// the charts before they expire, so that a nurse does not wait for the safety checks of all beds.
 package struct DueDoses: BackgroundWorker, RecordNoticeSource {
     /// The kinds of its notices.
-    package static let noticeKinds: [Notice.Kind] = [.doseOmitted, .dosesUnrecorded]
+    package static let noticeKinds: [Notice.Kind] = [.doseOmitted, .dosesUnrecorded, .dosesUntimed]
 
     private static let pause = Duration.seconds(30)
     /// More patients than a doctor has on a ward. Beyond that, the cause is not a single dose.
@@ -38,6 +43,14 @@ package struct DueDoses: BackgroundWorker, RecordNoticeSource {
         return Dictionary(uniqueKeysWithValues: entries.map { ($0.found.row.record, $0.item) })
     }
 
+    /// The FHIR ids of a person's visits whose omitted doses the doctors are told of.
+    package func visitsWithOmissions(of subjects: [Identifier]) async throws -> [String] {
+        let entries = try await omissions.entries { entry in
+            subjects.contains { $0 == entry.found.data.subject }
+        }
+        return entries.filter { !$0.item.findings.isEmpty }.map { $0.found.row.fhirID }
+    }
+
     /// One for each patient. If they are too many, those whose doses nobody records here, and then
     /// the oldest, share one.
     package func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
@@ -45,8 +58,13 @@ package struct DueDoses: BackgroundWorker, RecordNoticeSource {
         guard caller.holds(.practitioner) else { return [] }
         let onRound = reader.forRound()
         var patients = Set<String>()
-        var all = [(notice: Notice, hasRecordedDoses: Bool)]()
+        var all = [(notice: Notice, needsOwnLine: Bool)]()
+        var untimed = [Notice]()
         for (_, item) in try await omissions.entries() {
+            if untimed.isEmpty, let order = try item.untimed.first(where: onRound.mayRead) {
+                let atMs = UInt64(clamping: order.row.lastUpdatedMs)
+                untimed = [Notice(kind: .dosesUntimed, atMs: atMs, about: "ward-round")]
+            }
             let first = try item.findings.first {
                 try ($0.doctors.isEmpty || $0.doctors.contains(caller.person))
                     && onRound.mayRead($0.order)
@@ -54,18 +72,18 @@ package struct DueDoses: BackgroundWorker, RecordNoticeSource {
             guard let first, patients.insert(item.patient).inserted else { continue }
             let notice = Notice(
                 kind: .doseOmitted, atMs: UInt64(clamping: first.atMs), about: item.patient)
-            all.append((notice, item.hasRecordedDoses))
+            all.append((notice, item.needsOwnLine))
         }
-        guard all.count > Self.noticesMax else { return all.map { $0.notice } }
-        let own = all.filter { $0.hasRecordedDoses }.map { $0.notice }.sorted { $0.atMs > $1.atMs }
+        guard all.count > Self.noticesMax else { return untimed + all.map { $0.notice } }
+        let own = all.filter { $0.needsOwnLine }.map { $0.notice }.sorted { $0.atMs > $1.atMs }
         let sinceMs = all.map { $0.notice.atMs }.min() ?? nowMs
-        return Array(own.prefix(Self.noticesMax))
+        return untimed + Array(own.prefix(Self.noticesMax))
             + [Notice(kind: .dosesUnrecorded, atMs: sinceMs, about: "ward-round")]
     }
 
     /// The page on which a doctor decides, or the round.
     package func address(of notice: Notice) -> String? {
-        if notice.kind == .dosesUnrecorded { return "/care/round" }
+        if notice.kind == .dosesUnrecorded || notice.kind == .dosesUntimed { return "/care/round" }
         guard notice.kind == .doseOmitted else { return nil }
         return "/care/patients/\(notice.about.trimmingPrefix("Patient/"))/omitted"
     }

@@ -66,14 +66,15 @@ struct Inpatients: WorklistRule {
 
     func item(for found: FoundRecord, wasListed: Bool) async throws -> InpatientChart? {
         let sequence = access.records.committer.indexer.changes.sequence
-        guard let (stay, _, patient) = try await self.stay(found, in: RecordReader.openVisitStates)
+        guard let (stay, _, patient) = try await self.stay(found, in: RecordReader.openVisitStates),
+            stay.isOnWard
         else { return nil }
         return try await Local.$zone.withValue(zone) {
             try await InpatientChart(of: patient.record, during: stay, sequence: sequence, access)
         }
     }
 
-    /// `nil` unless the record is this member's Encounter on the ward, with one of these statuses.
+    /// `nil` unless the record is this member's Encounter, with one of these statuses.
     func stay(_ found: FoundRecord, in states: [String]) async throws
         -> (stay: WardStay, json: JSONView, patient: VersionRow)?
     {
@@ -84,7 +85,7 @@ struct Inpatients: WorklistRule {
         let stored = try await access.records.open(found.row, for: .rule)
         let stay = try await WardStay(stored, access.records)
         let json = try stored.parsed()
-        guard stay.isOnWard, let id = json.reference("subject")?.id(ofType: "Patient"),
+        guard let id = json.reference("subject")?.id(ofType: "Patient"),
             let patient = try index.current(type: "Patient", fhirID: id), !patient.deleted
         else { return nil }
         return (stay, json, patient)

@@ -1,7 +1,7 @@
 import CairnKit
 
-/// Lists each stay with whom to tell of its omitted doses. It runs no safety check, so that an
-/// inbox does not wait for the charts of the round.
+/// Lists each stay, and each other visit that owes a dose, with whom to tell of its omitted doses.
+/// It runs no safety check, so that an inbox does not wait for the charts of the round.
 struct OmittedDoseRule: WorklistRule {
     /// The omitted doses of one prescription.
     struct Finding: Sendable {
@@ -17,8 +17,10 @@ struct OmittedDoseRule: WorklistRule {
         let patient: String
         /// The oldest first.
         let findings: [Finding]
-        /// False for a stay whose doses may all be recorded elsewhere.
-        let hasRecordedDoses: Bool
+        /// False for a stay on the round whose doses may all be recorded elsewhere.
+        let needsOwnLine: Bool
+        /// The prescriptions whose omitted doses cannot be told without the clinic's time zone.
+        let untimed: [FoundRecord]
         /// When time alone may change it.
         let untilMs: Int64
         /// `PatientChanges.sequence` before an ended stay was read, since no write affects it.
@@ -28,6 +30,12 @@ struct OmittedDoseRule: WorklistRule {
     static let name = "omitted-doses"
     /// A doctor who leaves, or loses access, is replaced after this long at the latest.
     private static let lifeMs = Duration.hours(1).signedMs
+
+    /// The same for visits that have ended, which may be many.
+    private static let endedLifeMs = Duration.days(1).signedMs
+    /// A visit without a bed is first read only if something was prescribed this recently, so that
+    /// visits which nobody has closed raise nothing.
+    private static let recentMs = Duration.days(7).signedMs
 
     let inpatients: Inpatients
 
@@ -53,25 +61,48 @@ struct OmittedDoseRule: WorklistRule {
         let sequence = changes.sequence
         let states = RecordReader.openVisitStates + (wasListed ? ["finished"] : [])
         guard let (stay, json, patient) = try await inpatients.stay(found, in: states),
+            try stay.isOnWard || wasListed || hasNewOrder(found, during: stay),
             try !access.isDeceased(patient.record)
         else { return nil }
-        let lines = try await Local.$zone.withValue(inpatients.zone) {
-            try await RoundLine.all(of: patient.record, during: stay, access)
+        let nowMs = self.nowMs
+        let (lines, untimed) = try await Local.$zone.withValue(inpatients.zone) {
+            () async throws -> ([RoundLine], [RoundLine]) in
+            let lines = try await RoundLine.all(of: patient.record, during: stay, access)
+            return (
+                lines, lines.filter { $0.state != nil && $0.prescribed.lacksZone(nowMs: nowMs) }
+            )
         }
-        let findings = try lines.compactMap { try finding(about: $0, during: json) }
+        let isOnRound = stay.isOnWard && stay.endMs == nil
         let hasRecordedDoses = lines.contains { $0.doses.contains { $0.atMs >= stay.startMs } }
-        var untilMs = lines.compactMap(nextOmissionMs).reduce(nowMs + Self.lifeMs, min)
-        if let endMs = stay.endMs {
-            let hasSingle = lines.contains { $0.regimen.isSingle && !$0.omitted.isEmpty }
-            untilMs = endMs + OmittedDoses.afterDischargeMs
-            guard !findings.isEmpty, hasRecordedDoses || hasSingle, nowMs < untilMs else {
-                return nil
-            }
-        }
+        let told = lines.filter { isOnRound || hasRecordedDoses || isGivenHere($0) }
+        let findings = try told.compactMap { try finding(about: $0, during: json) }
+        let awaitsDose =
+            stay.endMs == nil && lines.contains { $0.regimen.isSingle && $0.state != .done }
+        guard isOnRound || awaitsDose || !findings.isEmpty else { return nil }
+        let nextMs = lines.compactMap(nextOmissionMs).reduce(nowMs + Self.lifeMs, min)
         return Item(
             patient: patient.reference, findings: findings.sorted { $0.atMs < $1.atMs },
-            hasRecordedDoses: hasRecordedDoses, untilMs: untilMs,
+            needsOwnLine: hasRecordedDoses || !isOnRound,
+            untimed: isOnRound ? untimed.map(\.prescribed.found) : [],
+            untilMs: stay.endMs == nil ? nextMs : nowMs + Self.endedLifeMs,
             sequence: stay.endMs == nil ? nil : sequence)
+    }
+
+    private func hasNewOrder(_ visit: FoundRecord, during stay: WardStay) throws -> Bool {
+        guard let subject = visit.data.subject else { return false }
+        let sinceMs = max(stay.startMs, nowMs - Self.recentMs)
+        let clauses: [IndexClause] = [
+            .subject(anyOf: try access.subjects(ofPersonWith: subject)), CopyMark.absent,
+            .lastUpdated(anyOf: [DateMatch(.greaterOrEqual, lowMs: sinceMs, highMs: sinceMs)]),
+        ]
+        return try !access.records.index.matching("MedicationRequest", clauses).isEmpty
+    }
+
+    /// False for the regular doses that another system ordered, and may have recorded itself.
+    private func isGivenHere(_ line: RoundLine) -> Bool {
+        let requester = line.order.json.reference("requester")
+        return line.regimen.isSingle
+            || requester?.identifier?.value(in: Records.personSystem) != nil
     }
 
     func isStale(_ item: Item, of found: FoundRecord) -> Bool {

@@ -6,8 +6,6 @@ package struct OmittedDoses: Sendable {
     private static let system = "urn:cairn:omitted-doses"
     /// A decision covers no dose to come, but a workstation's clock may be this far ahead.
     private static let aheadMs = Duration.minutes(15).signedMs
-    /// How long after a discharge the doctors are still told of them.
-    package static let afterDischargeMs = MedicineNotices.shownMs
 
     package let order: MedicationEntry
     /// The oldest first, and never empty.

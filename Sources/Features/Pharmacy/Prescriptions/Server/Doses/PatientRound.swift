@@ -136,7 +136,7 @@ package struct PatientRound: Sendable {
             if dose.origin == .running, gapMs >= Self.apartMs { gapMs = max(gapMs, Self.dayMs) }
             let own = line.regimen.isSoon(
                 atMs: ms, recorded: [Regimen.Dose(atMs: ms - gapMs, isOwn: false)])
-            let former = order(dose.request)?.wardRegimen.isSoon(
+            let former = order(dose.request)?.wardRegimen().isSoon(
                 atMs: dose.atMs, recorded: [Regimen.Dose(atMs: dose.atMs - gapMs, isOwn: false)])
             let answers: [Bool] = [own, former].compactMap(\.self)
             return answers.isEmpty ? gapMs < Self.dayMs : answers.contains(true)

@@ -40,7 +40,7 @@ package struct RecordedDose: Sendable {
     ) async throws -> [RecordedDose] {
         let byRecord = Dictionary(opened.map { ($0.row.record, $0) }) { first, _ in first }
         let orders = Dictionary(grouping: list.current + list.past) { $0.stored.row.reference }
-        let running = list.current.filter { !$0.wardRegimen.isSingle }.map(\.stored.row.reference)
+        let running = list.current.filter { !$0.wardRegimen().isSingle }.map(\.stored.row.reference)
         var names = IngredientNames(access)
         var all = [RecordedDose]()
         for found in found {
@@ -106,12 +106,12 @@ extension JSONView {
 }
 
 extension MedicationEntry {
-    /// Its regimen in the current zone, with what the formulary reads in its directions.
-    var wardRegimen: Regimen {
+    /// Its regimen, with what the formulary reads in its directions.
+    func wardRegimen(in zone: Local.Zone? = Local.zone) -> Regimen {
         let medicine = ProposedMedicine(resource: json)
         let words = Regimen.Words(
             frequency: medicine.frequency, isAsNeeded: medicine.isAsNeeded,
             isSingle: medicine.isSingle)
-        return regimen(zone: Local.zone, words: words)
+        return regimen(zone: zone, words: words)
     }
 }

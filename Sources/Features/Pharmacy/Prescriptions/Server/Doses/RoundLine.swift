@@ -60,6 +60,11 @@ package struct RoundLine: Sendable {
         prescribed.isOwn(dose) ? nil : dose.name
     }
 
+    /// Whether another line's medicine has one of its ingredients.
+    package func sharesIngredient(with other: RoundLine) -> Bool {
+        !prescribed.ingredients.isDisjoint(with: other.prescribed.ingredients)
+    }
+
     /// Whether a dose came too soon after those before it.
     package func wasEarly(_ dose: RecordedDose) -> Bool {
         let earlier = recorded.filter { $0.wasGiven && $0.atMs <= dose.atMs }.dropFirst()

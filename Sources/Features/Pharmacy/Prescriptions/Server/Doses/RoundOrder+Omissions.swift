@@ -20,7 +20,9 @@ extension RoundOrder {
             times.formUnion(withheld.filter { !isMadeUp($0, in: spell, regimen) })
             let endMs = min(nowMs, spell.untilMs, stay.endMs ?? .max)
             let startMs = sinceMs(spell, during: stay)
-            guard stay.isOnWard, startMs < endMs, !regimen.isSingle || withheld.isEmpty
+            let isOfVisit = regimen.isSingle && prescribedMs > stay.startMs - Self.roundingMs
+            let isOwed = stay.isOnWard || isOfVisit && stay.givesSingleDose(of: entry)
+            guard isOwed, startMs < endMs, !regimen.isSingle || withheld.isEmpty
             else { continue }
             var standing = present
             if spell.untilMs != .max || stay.endMs != nil {

@@ -5,16 +5,21 @@ struct RoundOrder: Sendable {
     /// One version of it, whose regimen is read again only for another time zone.
     final class Version: Sendable {
         let entry: MedicationEntry
+        /// For a clinic that has no time zone.
+        let statedZone: Local.Zone?
         private let kept = Mutex<(zoneName: String?, regimen: Regimen)?>(nil)
 
-        init(_ entry: MedicationEntry) { self.entry = entry }
+        init(_ entry: MedicationEntry, statedZone: Local.Zone?) {
+            self.entry = entry
+            self.statedZone = statedZone
+        }
 
         var regimen: Regimen {
             let zoneName = Local.zone?.name
             if let known = kept.withLock({ $0 }), known.zoneName == zoneName {
                 return known.regimen
             }
-            let read = entry.wardRegimen
+            let read = entry.wardRegimen(in: Local.zone ?? statedZone)
             kept.withLock { $0 = (zoneName, read) }
             return read
         }
@@ -62,11 +67,13 @@ struct RoundOrder: Sendable {
             let row = entry.stored.row
             guard var data = try records.index.found(record: row.record)?.data else { continue }
             data.sensitivity.bits |= try await records.medicine(of: entry.stored)?.classes.bits ?? 0
-            let current = Version(entry)
+            let authoredOn = entry.json["authoredOn"]?.string
+            let current = Version(
+                entry, statedZone: Local.Zone(statedIn: [stay?.start, authoredOn]))
             let history = try records.index.history(record: row.record)
             let writtenMs = (history.last ?? row).lastUpdatedMs
             // If only its day is stated, no dose was due before it was stored on that day.
-            let authored = entry.json["authoredOn"]?.string.flatMap(FHIRTime.range)
+            let authored = authoredOn.flatMap(FHIRTime.range)
             var order = RoundOrder(
                 current: current, found: FoundRecord(row: row, data: data),
                 reference: row.reference,
@@ -108,7 +115,8 @@ struct RoundOrder: Sendable {
             guard let active = version, isActive else { continue }
             spells.append(
                 Spell(
-                    version: active.stored.row == entry.stored.row ? current : Version(active),
+                    version: active.stored.row == entry.stored.row
+                        ? current : Version(active, statedZone: current.statedZone),
                     resumedMs: row.version == 1 ? nil : row.lastUpdatedMs))
         }
         return spells
@@ -138,8 +146,35 @@ struct RoundOrder: Sendable {
         }
     }
 
+    /// Whether it has no timetable only because no time zone is known.
+    func lacksZone(nowMs: Int64) -> Bool {
+        guard Local.zone == nil, current.statedZone == nil else { return false }
+        let regimens = [current.regimen, entry.wardRegimen(in: Local.Zone(minutesAhead: 0))]
+        let states = regimens.map { $0.standing(atMs: nowMs, recorded: [], sinceMs: nowMs).state }
+        return states[0] == .unscheduled && states[1] != .unscheduled
+    }
+
     /// From when doses were due here in a spell.
     func sinceMs(_ spell: Spell?, during stay: WardStay?) -> Int64 {
         max(prescribedMs, spell?.resumedMs ?? .min, stay?.startMs ?? .min)
+    }
+}
+
+extension Local.Zone {
+    fileprivate init(minutesAhead minutes: Int) {
+        self.init(name: "\(minutes) minutes ahead of UTC") { _ in minutes }
+    }
+
+    /// The offset in which some FHIR dateTimes were written, the first that is not zero. Programs
+    /// write "Z" wherever they are, so it states none.
+    fileprivate init?(statedIn times: [String?]) {
+        let offsets = times.compactMap { text -> Int? in
+            guard let text, !text.hasSuffix("Z"), let span = FHIRTime.span(Array(text.utf8)[...]),
+                span.hasTime
+            else { return nil }
+            return Int(span.offsetMinutes)
+        }
+        guard let minutes = offsets.first(where: { $0 != 0 }) ?? offsets.first else { return nil }
+        self.init(minutesAhead: minutes)
     }
 }

@@ -5,12 +5,15 @@ package struct WardStay: Sendable {
     let row: VersionRow
     /// No dose was due here before it.
     let startMs: Int64
+    /// Its start as written.
+    let start: String?
     /// `nil` while it is open.
     let endMs: Int64?
     /// Whether she was admitted.
     let isInpatient: Bool
     /// Whether she was admitted or has a bed, so that staff give all her doses.
     let isOnWard: Bool
+    private let isEmergency: Bool
     private let author: Identifier
 
     /// SNOMED CT's "medication reconciliation".
@@ -24,23 +27,30 @@ package struct WardStay: Sendable {
         let writtenMs = stored.row.lastUpdatedMs
         row = stored.row
         author = stored.sidecar.author
+        start = period?.start
         startMs = period?.startMs ?? writtenMs
         endMs = isOpen ? nil : min(period?.endMs ?? writtenMs, writtenMs)
         let isAdmitted = json["class"]?["code"]?.string == "IMP"
         isInpatient = isAdmitted
-        isOnWard = if isAdmitted { true } else { try await Self.hasBed(json, records) }
+        isEmergency = json["class"]?["code"]?.string == "EMER"
+        // A visit that has ended has left its bed.
+        let places = json.items("location").filter { !isOpen || $0.isPresentPlace }
+        isOnWard = if isAdmitted { true } else { try await Self.hasBed(among: places, records) }
     }
 
-    private static func hasBed(_ visit: JSONView, _ records: Records) async throws -> Bool {
-        let present = visit.items("location").filter {
-            $0["status"]?.string ?? "active" == "active" && $0["period"]?["end"] == nil
-        }
-        let ids = present.compactMap { $0.reference("location")?.id(ofType: "Location") }
+    private static func hasBed(among held: [JSONView], _ records: Records) async throws -> Bool {
+        let ids = held.compactMap { $0.reference("location")?.id(ofType: "Location") }
         guard !ids.isEmpty else { return false }
         let places = try records.index.matching("Location", [.fhirId(anyOf: ids), CopyMark.absent])
         return try await records.open(places.map(\.row), for: .rule).contains {
-            try $0.parsed()["physicalType"]?.hasCode(["bd"]) == true
+            try $0.parsed().isBed
         }
+    }
+
+    /// Whether staff are to give a single dose that was prescribed in it, although she has no bed.
+    /// An outpatient takes it herself once it is dispensed, or once she has left.
+    func givesSingleDose(of order: MedicationEntry) -> Bool {
+        isEmergency || endMs == nil && order.dispenses.isEmpty
     }
 
     /// Whether she was admitted, and nobody has reviewed her home medicines since.
@@ -58,6 +68,16 @@ package struct WardStay: Sendable {
         var reader = try access.reader(checkingFor: author)
         reader = reader.beyondRestrictions ?? reader
         return reader.beyondObjections ?? reader
+    }
+}
+
+extension JSONView {
+    /// Whether a Location is a bed.
+    package var isBed: Bool { self["physicalType"]?.hasCode(["bd"]) == true }
+
+    /// Whether the patient is now at this one of an Encounter's `location`s.
+    package var isPresentPlace: Bool {
+        self["status"]?.string ?? "active" == "active" && self["period"]?["end"] == nil
     }
 }
 
