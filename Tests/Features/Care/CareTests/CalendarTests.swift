@@ -120,7 +120,9 @@ extension Clinic {
 
     @Test func aDayOpensOfOtherDaysOnlyWhatMayOverlapItsOwn() async throws {
         try await Clinic.with { clinic in
-            func booked(_ id: String, _ start: String, _ end: String) -> (String, String, String) {
+            func booked(_ id: String, _ start: String, _ end: String)
+                -> (type: String, id: String, more: String)
+            {
                 let elements = """
                     ,"status":"booked","start":"2090-\(start)","end":"2090-\(end)",
                     "participant":[{"status":"accepted","actor":{"reference":"Patient/41"}},

@@ -102,7 +102,7 @@ import Testing
             // A hospital that records its doses elsewhere.
             let patients = (0..<31).map { "h\($0)" }
             try await clinic.putAll(
-                patients.flatMap { id -> [(String, String, String)] in
+                patients.flatMap { id -> [(type: String, id: String, more: String)] in
                     let members = order("Metformin", q8h, for: id, hoursAgo: 72)
                     return [
                         ("Patient", id, ""), ("Encounter", id, stay(of: id)),

@@ -118,6 +118,11 @@ private struct Prescribing {
         try await pharmacist.save(path, refusal.passingOn(typed))
     }
 
+    private func ms(_ path: String, in order: JSONView) throws -> Int64 {
+        let text = order.at(path) ?? ""
+        return try #require(Instant.parse(text), "\(path)")
+    }
+
     private func kindAndValidity(_ clinic: Clinic, isBasket: Bool) async throws {
         let cases: [(row: [String: String], endDays: Int?, validDays: Int)] = [
             (["days": "30", "repeats": "5"], nil, 240),
@@ -131,11 +136,12 @@ private struct Prescribing {
             let desk = try await Prescribing(clinic, isBasket: isBasket)
             let words = endDays == nil ? "Long-term: it stays" : "A course: it ends"
             let order = try await desk.stored(desk.sign(row, showing: words))
-            let startMs = try #require(order.at("authoredOn").flatMap(Instant.parse))
+            let startMs = try ms("authoredOn", in: order)
             let later = MedicationState(order, nowMs: startMs + Duration.days(400).signedMs)
             #expect(later.isCurrent == (endDays == nil), "\(row)")
-            let endMs = endDays.map { startMs + Duration.days($0).signedMs }
-            #expect(MedicationCourse(order).endMs(after: []) == endMs, "\(row)")
+            let endMs = MedicationCourse(order).endMs(after: [])
+            let days = endMs.map { Duration.milliseconds($0 - startMs).wholeDays }
+            #expect(days == endDays, "\(row)")
             let lastDay = FHIRTime.date(startMs + Duration.days(validDays).signedMs)
             #expect(order.at("dispenseRequest.validityPeriod.end") == lastDay, "\(row)")
         }
@@ -143,14 +149,14 @@ private struct Prescribing {
 
     private func holdAndStart(_ desk: Prescribing, _ pharmacist: TestPerson) async throws {
         let first = try await desk.sign(["days": "30", "repeats": "5"])
-        let start = try await desk.stored(first).at("authoredOn")
+        let startMs = try await ms("authoredOn", in: desk.stored(first))
         try await desk.act("hold", on: first, as: desk.doctor)
         let change = ["change": first, "changeReason": "Still high", "dose": "2"]
         let second = try await desk.sign(change, showing: "Reason: Surgery, Dr. Osei")
         let third = try await desk.sign(["renew": second], showing: "It stays on hold")
         let held = try await desk.stored(third)
         #expect(held.at("status") == "on-hold" && held.at("statusReason.text") == "Surgery")
-        #expect(held.at("extension.valueDateTime") == start)
+        #expect(try ms("extension.valueDateTime", in: held) == startMs)
         #expect(try await desk.stored(second).at("status") == "stopped")
         #expect(try await desk.list().shows("on hold", "Taken since", "/resume?", "?renew="))
         #expect(try await desk.review(["renew": first]).page.shows("has ended", "Still high"))

@@ -11,10 +11,10 @@ import Testing
         var histories = [SeededCase]()
         for await history in Soak.cases(usual: 4, long: 48, pinned: 1) { histories.append(history) }
         for first in stride(from: 0, to: histories.count, by: Self.historiesPerNode) {
-            let some = Array(histories.dropFirst(first).prefix(Self.historiesPerNode))
+            let batch = Array(histories.dropFirst(first).prefix(Self.historiesPerNode))
             try await TestNetwork.with(["Clinic"]) { network in
                 let ward = try await TreatmentPlay.Ward(network)
-                for history in some { try await Self.play(history, on: ward) }
+                for history in batch { try await Self.play(history, on: ward) }
             }
         }
     }
