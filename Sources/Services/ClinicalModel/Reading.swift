@@ -1,4 +1,5 @@
 import AccessPolicy
+import CivilTime
 package import FHIR
 import Localization
 
@@ -112,18 +113,27 @@ package struct Reading {
         let past = periods.compactMap { $0?["end"]?.string }.filter {
             (FHIRTime.range($0)?.highMs ?? .max) < nowMs
         }
-        guard past.count == periods.count, var last = past.max() else { return nil }
+        guard past.count == periods.count, let last = past.max() else { return nil }
+        var day = FHIRTime.words(Local.calendarDay(last))
         // Its repeats may outlast its dates.
         if let endMs = MedicationCourse(resource).endMs(after: []),
             let statedMs = FHIRTime.range(last)?.highMs, endMs > statedMs
         {
             guard endMs < nowMs else { return nil }
-            last = FHIRTime.date(endMs)
+            day = Self.lastDay(endMs)
         }
         // A medicine that was dispensed late is still being taken.
         let verb =
             resource.resourceType == "MedicationRequest" ? "prescribed course ended" : "ended"
-        return "\(verb) \(FHIRTime.words(String(last.prefix(10))))"
+        return "\(verb) \(day)"
+    }
+
+    /// The day on which a course ends, in English and in the page's zone. The end of a calendar
+    /// date is the last millisecond of its day in UTC, and no zone moves it.
+    static func lastDay(_ endMs: Int64) -> String {
+        let dayMs = Duration.days(1).signedMs
+        if endMs % dayMs == dayMs - 1 { return FHIRTime.day(endMs) }
+        return inEnglish { Local.day(endMs) }
     }
 
     private static let endings: Set = [

@@ -40,6 +40,27 @@ extension MedicationEntry {
         return (reason, person?["display"]?.string, time?.string)
     }
 
+    /// Why an entry of this time may not replace it: nothing replaces what is newer than itself.
+    package func refusalOfReplacement(at time: EntryTime) -> String? {
+        guard time.isPast else { return nil }
+        let stated: String? = (json["authoredOn"] ?? json["dateAsserted"])?.string
+        let written = stated ?? json.clinicalDate?.start ?? Instant.format(stored.row.lastUpdatedMs)
+        let day = Local.calendarDay(written)
+        // An entry takes its visit's start, so it may seem older than others of that visit.
+        let visit = json.reference("encounter") ?? json.reference("context")
+        let isSameVisit = visit?.literal == time.visit?.reference
+        let writtenMs: Int64 = FHIRTime.range(written)?.lowMs ?? .min
+        let isLaterThatDay = day == time.day && written.contains("T") && writtenMs > time.ms
+        guard day > time.day || isLaterThatDay && !isSameVisit else { return nil }
+        return localized(
+            """
+            This medicine was recorded on \(Local.date(written)), so an entry of an earlier visit \
+            cannot replace it. To replace it now, choose "Today, outside that visit". To record \
+            what was taken then, write it in the visit's note.
+            """
+        )
+    }
+
     /// The elements that a record takes over when it replaces this one.
     ///
     /// - Parameter isSameMedicine: another medicine keeps the hold, but is a new treatment.

@@ -73,10 +73,20 @@ package struct MedicationEntry: Sendable {
     /// Why it is not simply being taken: "on hold", "stopped".
     package var caveat: String? {
         switch state {
-        case .current(let caveat): reportedStop == nil ? wait?.caveat ?? caveat : "reported stopped"
-        case .past(let cause): cause
+        case .current(let caveat):
+            reportedStop == nil ? wait?.caveat ?? caveat.map(inLocalDays) : "reported stopped"
+        case .past(let cause): inLocalDays(cause)
         case .void, .absence: nil
         }
+    }
+
+    /// `MedicationState` names days in UTC, and a page names those of its zone.
+    private func inLocalDays(_ words: String) -> String {
+        if words.hasPrefix("ended "), let endMs { return "ended \(Reading.lastDay(endMs))" }
+        guard words.hasPrefix("starts ") else { return words }
+        let bounds = DosageText.steps(of: json).first?["timing"]?["repeat"]?.period("boundsPeriod")
+        guard let start = bounds?.start ?? json.clinicalDate?.start else { return words }
+        return "starts \(FHIRTime.words(Local.calendarDay(start)))"
     }
 
     /// The caveat and the directions: what a list shows beside the name.

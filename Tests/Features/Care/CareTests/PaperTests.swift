@@ -129,6 +129,28 @@ extension Clinic {
             #expect(try offered.value(item) == "1")
             let invoice = try await desk.save(path, offered.passingOn([item: "1", "price-0": "0"]))
             #expect(try await desk.get(invoice).shows("Total: 5.00 EUR"))
+            try await aStoppedMedicineIsChargedOnlyIfItWasUsed(clinic, syrup, item: item)
         }
+    }
+
+    private func aStoppedMedicineIsChargedOnlyIfItWasUsed(
+        _ clinic: Clinic, _ syrup: String, item: String
+    ) async throws {
+        let path = "/care/patients/mia/invoice?visit=v"
+        for (id, status, amount, packs) in [("b", "stopped", 75, "0"), ("c", "active", 150, "2")] {
+            try await clinic.prescribeInVisit(
+                id, syrup, "250 mg three times daily",
+                supply: #""quantity":{"value":\#(amount),"unit":"mL"}"#, patient: "mia",
+                status: status)
+            let offered = try await clinic.nurse.get(path)
+            #expect(try offered.value(item) == packs)
+            #expect(offered.shows("Prescribed: 75 mL", "Prescribed: \(amount) mL"))
+        }
+        try await clinic.site.put(
+            "MedicationDispense", "d",
+            #","status":"completed","subject":{"reference":"Patient/mia"},"#
+                + #""medicationCodeableConcept":{"text":"\#(syrup)"},"#
+                + #""authorizingPrescription":[{"reference":"MedicationRequest/b"}]"#)
+        #expect(try await clinic.nurse.get(path).value(item) == "3")
     }
 }

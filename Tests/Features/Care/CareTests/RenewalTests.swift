@@ -20,14 +20,14 @@ private struct Prescribing {
     func name(_ field: String) -> String { isBasket ? "medicine0." + field : field }
 
     /// The review, with the request that signs it.
-    func review(_ more: [String: String]) async throws -> (
+    func review(_ more: [String: String], in visit: String? = nil) async throws -> (
         page: TestReply, path: String, form: [String: String]
     ) {
         var row = [
             "medication": "Amlodipine 5 mg tablets", "dose": "1", "doseUnit": "tablet",
             "route": "26643006", "frequency": "QD", "quantity": "30", "unit": "tablets",
         ].merging(more) { $1 }
-        var path = chart + "/consultation"
+        var path = (visit.map { "/care/visits/\($0)" } ?? chart) + "/consultation"
         if !isBasket {
             path = "/prescribe/\(patient)"
             for key in ["renew", "change"] {
@@ -68,12 +68,49 @@ private struct Prescribing {
                 try await kindAndValidity(clinic, isBasket: isBasket)
                 try await holdAndStart(Prescribing(clinic, isBasket: isBasket), pharmacist)
                 try await stoppedMeanwhile(Prescribing(clinic, isBasket: isBasket), colleague)
+                try await prescribedMeanwhile(Prescribing(clinic, isBasket: isBasket))
+                try await olderReplacesNothing(Prescribing(clinic, isBasket: isBasket))
             }
             try await changedAtTheCounter(Prescribing(clinic, isBasket: false), pharmacist)
             try await twoDesks(Prescribing(clinic, isBasket: false), pharmacist)
             try await aChangeKeepsTheEnd(Prescribing(clinic, isBasket: false))
             try await validityInTheClinicsDays(clinic)
         }
+    }
+
+    private func prescribedMeanwhile(_ desk: Prescribing) async throws {
+        let (_, path, form) = try await desk.review([:])
+        _ = try await desk.sign([:])
+        let again = try await desk.doctor.post(path, form: form)
+        #expect(again.status == 422 && again.shows("The alerts have changed", "Duplicate therapy"))
+        #expect(try await desk.doctor.find("MedicationRequest?patient=\(desk.patient)").count == 1)
+        let typed = form.filter { $0.key != desk.name("shownAlerts") }
+        try await desk.doctor.save(path, again.passingOn(typed))
+    }
+
+    private func olderReplacesNothing(_ desk: Prescribing) async throws {
+        let doctor = desk.doctor
+        let id = try await desk.sign([:])
+        var home = ["medicine": "Cetirizine 10 mg tablets"]
+        try await doctor.save(desk.chart + "/medicine", home)
+        let statement = try await doctor.id(of: "MedicationStatement?patient=\(desk.patient)")
+        let start = FHIRTime.date(Int64(TestNode.clock()) - Duration.days(20).signedMs)
+        try await doctor.save(
+            desk.chart + "/visit",
+            ["class": "AMB", "clinician": "\(doctor.id)", "time": start + "T10:00:00+00:00"])
+        let visit = try await doctor.id(of: "Encounter?patient=\(desk.patient)")
+        let change = ["change": id, "changeReason": "Still high", "dose": "2"]
+        for row in [change, ["renew": id]] {
+            let refused = try await desk.review(row, in: visit).page
+            #expect(refused.status == 422 && refused.shows("cannot replace it"), "\(row)")
+        }
+        #expect(try await desk.stored(id).at("status") == "active")
+
+        let path = desk.chart + "/medicine?change=\(statement)"
+        home["reason"] = "Drowsy"
+        #expect(try await doctor.post(path, form: home).shows("cannot replace it"))
+        home["belongs"] = "today"
+        try await doctor.save(path, home)
     }
 
     private func aChangeKeepsTheEnd(_ desk: Prescribing) async throws {
@@ -103,7 +140,34 @@ private struct Prescribing {
             let first = try #require(Instant.parse("\(day)T00:00:00\(offset)"))
             let over = try #require(Instant.parse("2090-01-02T00:00:00\(offset)"))
             #expect(reply.shows(Instant.format(first), Instant.format(over - 1)), "\(reply.text)")
+            try await boundsInTheClinicsDays(desk, offset: offset)
         }
+    }
+
+    private func boundsInTheClinicsDays(_ desk: Prescribing, offset: String) async throws {
+        let clock = (offset.hasPrefix("+") ? "T08:00:00" : "T21:00:00") + offset
+        let periods = [
+            #""start":"2020-11-30\#(clock)","end":"2020-12-07\#(clock)""#,
+            #""start":"2090-03-04\#(clock)""#, #""end":"2020-06-15""#,
+        ]
+        for period in periods {
+            try await desk.clinic.site.put(
+                "MedicationRequest", "m\(Identifier.random())",
+                #","status":"active","intent":"order","#
+                    + #""subject":{"reference":"Patient/\#(desk.patient)"},"#
+                    + #""medicationCodeableConcept":{"text":"Cetirizine 10 mg tablets"},"#
+                    + #""dosageInstruction":[{"timing":{"repeat":{"boundsPeriod":{\#(period)}}}}]"#)
+        }
+        let list = try await desk.list()
+        #expect(list.shows("ended 7 December 2020", "ended 15 June 2020"), "\(list.text)")
+        let all = try await desk.doctor.find("MedicationRequest?patient=\(desk.patient)")
+        let hours = offset.hasPrefix("+") ? 14 : -11
+        let zone = Local.Zone(name: offset) { _ in hours * 60 }
+        let endings: [String] = Local.$zone.withValue(zone) {
+            all.compactMap { Reading(resource: $0).ending(nowMs: Int64(TestNode.clock())) }
+        }
+        #expect(endings.contains("prescribed course ended 7 December 2020"))
+        #expect(list.shows("starts 4 March 2090"))
     }
 
     private func twoDesks(_ desk: Prescribing, _ pharmacist: TestPerson) async throws {

@@ -60,7 +60,7 @@ struct InvoiceDraft {
         for found in try visits.orders(in: visit.stored.row, afterMs: billedMs ?? .min) {
             let order = try CareRecord(
                 await care.records.open(found.row, for: .decided, isDecided: true))
-            let charge = charge(for: order)
+            let charge = try charge(for: order)
             // An invoice is itemised, so whoever bills learns of orders that the clinic sells.
             let billing = charge.price == nil ? care.reader : care.reader.forInvoicing()
             if found.data.sensitivity.isEmpty, try billing.mayRead(found),
@@ -99,7 +99,7 @@ struct InvoiceDraft {
         return Charge(name: name, count: 1, price: price)
     }
 
-    private func charge(for order: CareRecord) -> Charge {
+    private func charge(for order: CareRecord) throws -> Charge {
         let codings = order.json.codings("code") + order.json.codings("medicationCodeableConcept")
         let name = order.reading.title
         var charge = charge(name, [name] + codings.flatMap { [$0.display, $0.code] })
@@ -107,11 +107,26 @@ struct InvoiceDraft {
         let pack = charge.price?.pack.flatMap { PackSize($0) }
         let names = name + "; " + (charge.price?.title ?? "")
         charge.count = PackSize.count(for: quantity, pack: pack, name: names)
+        if try isStoppedUnused(order) { charge.count = 0 }
         let prescribed = quantity?.displayText
         charge.detail = line(
             prescribed.map { localized("Prescribed: \($0)") },
             order.reading.state == "stopped" ? translatedTerm("stopped") : nil)
         return charge
+    }
+
+    /// Whether it is a medicine that was stopped before this member dispensed or gave any of it.
+    private func isStoppedUnused(_ order: CareRecord) throws -> Bool {
+        guard order.type == "MedicationRequest", order.reading.state == "stopped" else {
+            return false
+        }
+        let uses = ["MedicationDispense": "prescription", "MedicationAdministration": "request"]
+        return try uses.allSatisfy { type, parameter in
+            let named = IndexClause.reference(
+                parameter: parameter, anyOf: [.init(type: order.type, id: order.id)])
+            let clauses: [IndexClause] = [named, .status(["completed", "in-progress"])]
+            return try chart.handler.records.index.ownRecords(type, clauses).isEmpty
+        }
     }
 
     private mutating func add(_ charge: Charge) {
@@ -121,8 +136,9 @@ struct InvoiceDraft {
         guard let same else { return charges.append(charge) }
         let earlier = charges[same]
         charges[same].count = earlier.count.flatMap { count in charge.count.map { $0 + count } }
-        charges[same].detail =
-            charges[same].count == nil ? line(earlier.detail, charge.detail) : nil
+        if charge.detail?.isEmpty == false {
+            charges[same].detail = line(earlier.detail, charge.detail)
+        }
     }
 
     /// The currency of the prices that are typed into the form.
@@ -131,7 +147,7 @@ struct InvoiceDraft {
     }
 
     private var unpricedConfidential: Int {
-        confidential.count {
+        confidential.filter { $0.count != 0 }.count {
             $0.count == nil || $0.price == nil || $0.price?.amount.currency != currency
         }
     }
@@ -202,16 +218,17 @@ struct InvoiceDraft {
 
     private func fields(for charge: Charge, at place: Int) -> [Field] {
         if let price = charge.price { return [countField(price, charge)] }
-        let times = charge.count.map { " × \($0)" } ?? ""
+        let isOpen = charge.count == nil || charge.count == 0
+        let times = isOpen ? "" : " × \(charge.count ?? 0)"
         let price = Field(
             "price-\(place)", Self.shown(charge.name),
             .number(Price.range, unit: (currency ?? "") + times),
             hint: localized("This has no price yet. Enter the price of one, or 0.") + " "
                 + (charge.detail ?? ""))
-        guard charge.count == nil else { return [price] }
+        guard isOpen else { return [price] }
         let count = Field(
             "count-\(place)", localized("Packs of \(charge.name)"), .integer(0...Self.countMax),
-            isRequired: true)
+            isRequired: charge.count == nil, initial: charge.count == nil ? "" : "0")
         return [price, count]
     }
 
@@ -239,7 +256,8 @@ struct InvoiceDraft {
         var newPrices = [JSONObject]()
         for (place, charge) in charges.enumerated() where charge.price == nil {
             let price = try values.money("price-\(place)", in: currency)
-            let count = charge.count ?? values["count-\(place)"].flatMap { Int($0) } ?? 0
+            let typed: Int = values["count-\(place)"].flatMap { Int($0) } ?? 0
+            let count = charge.count == 0 ? typed : charge.count ?? typed
             if count > 0 { lines.append(Line(name: charge.name, count: count, price: price)) }
             if let price, values["remember"] != nil {
                 newPrices.append(try Price.entry(charge.name, price))

@@ -135,6 +135,7 @@ extension Chart {
 
     fileprivate func homeMedicine(_ values: FormValues) async throws -> [JSONObject] {
         let old = try await changedMedicine()
+        if let refusal = old?.refusalOfReplacement(at: time) { throw FormError(nil, refusal) }
         let dosage = try Dosage(values, isRequired: false)
         let since = try day("since", values)
         let midnight = LocalTime(since).map {

@@ -151,6 +151,9 @@ package struct BasketPrescription {
         if let former = draft.former, saved == nil {
             try await handler.requireSeen([former.row], draft.values)
             if let refusal = former.refusal { throw refusal }
+            if let refusal = former.entry.refusalOfReplacement(at: draft.time) {
+                throw FormError(nil, refusal)
+            }
         }
         let resource = try await JSONDocument(parsing: handler.content(draft)).root
         let report = try await SafetyHandler(handler.context).safetyCheck(
@@ -189,11 +192,17 @@ package struct BasketPrescription {
         return shown != "\(former.row.version)"
     }
 
+    /// Whether it has an alert, of any severity, that its review did not show.
+    private var hasNewAlert: Bool {
+        guard !isSaved, let shown = draft.values["shownAlerts"] else { return false }
+        return shown != report.marks && report.alerts.contains { !shown.contains($0.mark) }
+    }
+
     /// Whether it was reviewed lately, with an answer to exactly the questions that it has now.
     package var isSignable: Bool {
         let open = OpenAlerts(report)
         let mayRestart = isSaved || draft.former?.stop == nil || draft.values["restart"] != nil
-        return draft.isReviewed && !isOutdated && mayRestart
+        return draft.isReviewed && !isOutdated && !hasNewAlert && mayRestart
             && (report.recognised || draft.values["checked"] != nil)
             && (open.isEmpty || open.reason(in: draft.values.override) != nil)
     }
@@ -202,8 +211,11 @@ package struct BasketPrescription {
     package var errors: [FormError] {
         let changed = localized(
             "The prescription that this one replaces has changed. Read the review again.")
-        return (isOutdated ? [FormError(nil, changed)] : [])
-            + OpenAlerts(report).errors(in: draft.values)
+        let ofAlerts: [FormError] =
+            hasNewAlert
+            ? [FormError(nil, localized("The alerts have changed. Read them again."))]
+            : OpenAlerts(report).errors(in: draft.values)
+        return (isOutdated ? [FormError(nil, changed)] : []) + ofAlerts
     }
 
     /// How it was read, and what the check found.

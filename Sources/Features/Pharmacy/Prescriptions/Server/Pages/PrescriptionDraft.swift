@@ -3,6 +3,29 @@ import Formulary
 import PrescriptionsContract
 import Terminology
 
+extension SafetyAlert {
+    /// Enough against accidents.
+    private static let markDigits = 6
+
+    /// Stands for it in a review. One text may tell of several records, so their number counts.
+    var mark: String {
+        let content = "\(severity.rawValue) \(records.count) \(text)"
+        return String("\(Digest.sha256(Array(content.utf8)))".prefix(Self.markDigits))
+    }
+}
+
+extension SafetyReport {
+    /// What fits into a hidden field.
+    private static let marksMax = 60
+
+    /// Its alerts' marks. One digest stands for too many, and for none, as a field needs a value.
+    var marks: String {
+        let all = alerts.map(\.mark).sorted().joined(separator: "-")
+        return (1...Self.marksMax).contains(alerts.count)
+            ? all : "\(Digest.sha256(Array(all.utf8)))"
+    }
+}
+
 /// A prescription between its form and its record.
 extension PrescriptionHandler {
     /// How far the ledger's clock may be behind this node's.
@@ -212,7 +235,7 @@ extension PrescriptionHandler {
     func signingFields(_ draft: Draft, _ report: SafetyReport) async throws -> [Field] {
         var hidden: [(String, String)] = [
             ("seed", "\(draft.seed)"), ("at", "\(draft.atMs)"), ("stamp", ""),
-            ("intent", "\(try await intent(draft))"),
+            ("intent", "\(try await intent(draft))"), ("shownAlerts", report.marks),
         ]
         if let former = draft.former { hidden.append(("replaces", "\(former.row.version)")) }
         var fields = hidden.map { Field($0, "", .hidden, initial: $1) }
