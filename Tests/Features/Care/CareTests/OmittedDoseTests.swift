@@ -114,6 +114,53 @@ import Testing
         }
     }
 
+    @Test func theRoundShowsHoldsDecisionsAndWhatNobodyPrescribed() async throws {
+        try await Clinic.with { clinic in
+            func takes(_ name: String, _ status: String) async throws {
+                try await clinic.site.put(
+                    "MedicationStatement", name,
+                    subject("1") + #","status":"\#(status)","#
+                        + #""medicationCodeableConcept":{"text":"\#(name)"}"#)
+            }
+            func prescribe(_ name: String, _ dosage: String) async throws {
+                try await clinic.site.put(
+                    "MedicationRequest", name, order(name, dosage, for: "1", hoursAgo: 0))
+            }
+            func roundsShowing(_ words: String) async throws -> Int {
+                let ward = try await clinic.nurse.get("/care/round")
+                let own = try await clinic.nurse.get("/care/patients/1/round")
+                return [ward, own].filter { $0.shows(words) }.count
+            }
+            try await admit("1", clinic)
+            try await takes("Ramipril", "active")
+            #expect(try await roundsShowing("Continued, not prescribed") == 0)
+            try await clinic.site.put(
+                "Procedure", "p",
+                subject("1") + #","status":"completed","encounter":{"reference":"Encounter/1"},"#
+                    + #""code":{"coding":[{"system":"http://snomed.info/sct","code":"430193006"}]}"#
+            )
+            #expect(try await roundsShowing("Continued, not prescribed") == 2)
+            #expect(try await clinic.doctor.get("/care/stays/1").shows("Continued, not prescribed"))
+            try await prescribe("Ramipril", text("5 mg po once a day"))
+            #expect(try await roundsShowing("Continued, not prescribed") == 0)
+
+            try await takes("Ramipril", "on-hold")
+            #expect(try await roundsShowing("the same ingredient is on hold") == 2)
+            let held = try await record("given", "Ramipril", "5 mg", for: "1", clinic)
+            #expect(held.status != 204 && held.shows(#"name="confirmed""#), "\(held.text)")
+
+            try await prescribe(
+                "Ceftriaxone", #"{"text":"2 g iv stat","timing":{"repeat":{"count":1}}}"#)
+            #expect(try await record("Withheld", "Ceftriaxone", for: "1", clinic).status == 204)
+            #expect(try await roundsShowing(#"badge urgent">1 dose omitted"#) == 2)
+            try await clinic.doctor.save(
+                "/care/patients/1/omitted", ["decision-Ceftriaxone": "Oral instead"])
+            #expect(try await clinic.nurse.get("/care/patients/1/round").shows("Oral instead"))
+            let decided = try await record("given", "Ceftriaxone", "2 g", for: "1", clinic)
+            #expect(decided.status != 204 && decided.shows("Oral instead"), "\(decided.text)")
+        }
+    }
+
     @Test func aDoctorIsToldWithoutATimeZoneOrABedAndLongAfterwards() async throws {
         try await Clinic.with { clinic in
             let atEight = #"{"text":"5 mg","timing":{"repeat":{"timeOfDay":["08:00:00"]}}}"#

@@ -119,6 +119,10 @@ import Testing
             #expect(round.shows("no doses are listed", "deceased", "Due: 0. Late: 0."))
             #expect(!round.shows("Paracetamol"))
             #expect(try await clinic.nurse.get("/care/ward").shows("deceased"))
+            let own = try await clinic.nurse.get("/care/patients/41/round")
+            #expect(own.shows("has died") && !own.shows("order-Paracetamol"), "\(own.text)")
+            let list = try await clinic.doctor.get("/care/patients/41/medicines")
+            #expect(list.shows("Paracetamol") && !list.shows("?renew=") && !list.shows("?change="))
         }
     }
 

@@ -87,7 +87,7 @@ struct MedicationPage: CareHandler {
 
     private func addButtons(_ patient: CareRecord, _ html: inout HTML) {
         html.element("p", [("class", "buttons")]) { html in
-            if care.may(CareRoles.doctors) {
+            if care.may(CareRoles.doctors), !patient.isDeceased {
                 html.linkButton(localized("Prescribe"), "/prescribe/\(patient.id)", isPrimary: true)
             }
             for form in [EntryForm.medicine, .vaccination, .round] {
@@ -171,7 +171,7 @@ struct MedicationPage: CareHandler {
         let wasNotStopped =
             entry.json["statusReason"] == nil
             && ["active", "completed"].contains(entry.json["status"]?.string)
-        if entry.isPrescription, !entry.isCopy, care.may(CareRoles.doctors),
+        if entry.isPrescription, !entry.isCopy, !local.isDeceased, care.may(CareRoles.doctors),
             entry.reportedStop == nil, !entry.json.isNegated, wasNotStopped || entry.isOnHold
         {
             buttons.append((localized("Renew"), "/prescribe/\(local.id)?renew=\(id)"))

@@ -35,9 +35,9 @@ private struct CheckedLine {
 
     func fields(nowMs: Int64) -> [Field] {
         let timing = line(item.timing.status, item.timing.detail, item.omission?.detail) + "."
-        let mark =
-            check.refusal.map(translated)
-            ?? (check.alerts.isEmpty ? nil : localized("See the alert above."))
+        let isQuiet = check.alerts.isEmpty && item.cautions.isEmpty
+        let alert: String? = isQuiet ? item.omission?.summary : localized("See the alert above.")
+        let mark = check.refusal.map(translated) ?? alert
         let notes =
             (check.refusal == nil ? [timing] : []) + [history] + check.overrides.map(translated)
         let title = line(order.title, order.caveat.map(translated), item.directions(atMs: nowMs))
@@ -75,6 +75,7 @@ private struct CheckedLine {
     /// What the nurse must confirm before a dose at this time.
     func warnings(atMs ms: Int64, dose typed: String, _ round: PatientRound) -> [String] {
         var warnings = order.caveat.map { [localized("it is \(translated($0))")] } ?? []
+        warnings += item.cautions
         switch item.compare(typed, atMs: ms) {
         case .matches: break
         case .differs(let prescribed):
@@ -134,7 +135,20 @@ extension EntryForm {
             chart.introduce { html in
                 if let discharge { html.paragraph(discharge, style: "alert") }
                 if round.hasHidden { html.paragraph(PatientRound.hiddenNotice, style: "alert") }
+                for entry in round.unprescribed {
+                    html.paragraph(
+                        "\(entry.title): \(PatientRound.unprescribedNotice)", style: "alert")
+                }
                 for line in lines {
+                    if let omission = line.item.omission {
+                        html.element("p") { html in
+                            html.text(line.order.title + " ")
+                            html.status(omission.summary, isUrgent: true)
+                        }
+                    }
+                    for caution in line.item.cautions {
+                        html.paragraph("\(line.order.title): \(caution).", style: "alert")
+                    }
                     for alert in line.check.alerts {
                         html.paragraph(
                             "\(line.order.title): \(translated(alert.text))", style: "alert grave")
@@ -157,8 +171,9 @@ extension Chart {
             of: patient.stored.row.record, stay: visit?.stored, handler.forRound().reader)
     }
 
-    /// A warning if her stay has ended, and she has no open visit.
+    /// A warning if she has died, or if her stay has ended and she has no open visit.
     fileprivate func discharge() async throws -> String? {
+        if patient.isDeceased { return localized("\(patient.name) has died. Check the patient.") }
         guard visit == nil else { return nil }
         let stays = try await handler.ownRecords(
             "Encounter", of: patient, [("status", "finished"), ("class", "IMP")])

@@ -13,10 +13,13 @@ struct UnresolvedWork {
         let reader = care.reader
         let patient = chart.patient
         let record = patient.stored.row.record
-        let omitted = try await OmittedDoses.all(during: stay.stored, of: record, reader)
-        hasHidden = omitted.hasHidden
+        let round = try await PatientRound(of: record, stay: stay.stored, reader.forRound())
+        hasHidden = round.hasHidden
         if hasHidden { add(PatientRound.hiddenNotice, nil) }
-        for doses in omitted.doses { add(doses.text, EntryForm.round.path(patient.id)) }
+        let missed: [String] =
+            round.lines.compactMap { $0.omission?.text }
+            + round.unprescribed.map { line($0.title, PatientRound.unprescribedNotice) }
+        for text in missed { add(text, EntryForm.round.path(patient.id)) }
         var isWhole = list.unread.isEmpty
         for source in care.services.all((any ResultSource).self) {
             let critical = try await source.unacknowledgedCritical(ofPatient: record, reader)

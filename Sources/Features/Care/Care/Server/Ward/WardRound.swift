@@ -5,11 +5,12 @@ import Prescriptions
 struct WardRound: CareHandler {
     let care: CareReader
 
-    /// One row: a prescription, or without one the home medicines that nobody has reviewed.
+    /// One row: a prescription, a medicine that lacks one, or else the unreviewed home medicines.
     private struct Job {
         let bed: String
         let stay: CareRecord
         let dose: (line: RoundLine, alerts: OrderAlerts)?
+        var unprescribed: MedicationEntry?
 
         /// A review comes after the doses that are due.
         var rank: (Regimen.Standing.State, Int64) { dose?.line.rank ?? (.unscheduled, .min) }
@@ -45,6 +46,9 @@ struct WardRound: CareHandler {
                 let chart = charts[stay.stored.row.record]
                 let round = try await round(of: stay, chart)
                 jobs += round.lines.map { Job(bed: bed, stay: stay, dose: ($0, round.alerts)) }
+                jobs += round.unprescribed.map {
+                    Job(bed: bed, stay: stay, dose: nil, unprescribed: $0)
+                }
                 if try await awaitsReconciliation(stay, chart) {
                     jobs.append(Job(bed: bed, stay: stay, dose: nil))
                 }
@@ -68,19 +72,22 @@ struct WardRound: CareHandler {
 
     /// From the kept chart, or else from the records.
     private func round(of stay: CareRecord, _ chart: InpatientChart?) async throws
-        -> (lines: [RoundLine], hasHidden: Bool, alerts: OrderAlerts)
+        -> (
+            lines: [RoundLine], hasHidden: Bool, alerts: OrderAlerts,
+            unprescribed: [MedicationEntry]
+        )
     {
         if let chart, let (lines, hasHidden) = try chart.lines(for: reader, nowMs: nowMs) {
-            return (lines, hasHidden, chart.alerts)
+            return (lines, hasHidden, chart.alerts, chart.unprescribed)
         }
         guard let patient = try await care.patient(of: stay) else { throw CareReader.unreadable }
         let round = try await PatientRound(of: patient.stored.row.record, stay: stay.stored, reader)
         let orders = round.lines.filter(\.order.state.isCurrent).map(\.order.stored.row)
         if let chart, try chart.hasChecked(orders, reader) {
-            return (round.lines, round.hasHidden, chart.alerts)
+            return (round.lines, round.hasHidden, chart.alerts, round.unprescribed)
         }
         let alerts = try await OrderAlerts(of: orders, about: round.subjects, reader.access)
-        return (round.lines, round.hasHidden, alerts)
+        return (round.lines, round.hasHidden, alerts, round.unprescribed)
     }
 
     private func list() async throws -> Response {
@@ -97,7 +104,8 @@ struct WardRound: CareHandler {
             patients[stay] = patient
             let whose: [Cell] = [.text(job.bed), .link(patient.name, "/patients/\(patient.id)")]
             let what = try job.dose.map { try cells(of: $0.line, $0.alerts, patient: patient.id) }
-            rows.append(whose + (what ?? reviewCells(patient: patient.id)))
+            if let entry = job.unprescribed { try audit(entry.stored) }
+            rows.append(whose + (what ?? reviewCells(job.unprescribed, patient: patient.id)))
         }
         let lines = jobs.compactMap { $0.dose?.line }
         let due = lines.count { $0.state == .due }
@@ -133,13 +141,13 @@ struct WardRound: CareHandler {
         _ = try reader.authorize(.opening, found)
     }
 
-    private func reviewCells(patient: String) -> [Cell] {
-        [
-            .text(localized("Home medicines")), .status(localized("Not reviewed")), .text(nil),
-            .content {
-                $0.linkButton(
-                    localized("Review", context: "verb"), "/care/patients/\(patient)/reconcile")
-            },
+    private func reviewCells(_ entry: MedicationEntry?, patient: String) -> [Cell] {
+        let status = entry == nil ? localized("Not reviewed") : PatientRound.unprescribedNotice
+        let path =
+            entry == nil ? EntryForm.reconcile.path(patient) : MedicationPage.medicinesPath(patient)
+        return [
+            .text(entry?.title ?? localized("Home medicines")), .status(status), .text(nil),
+            .content { $0.linkButton(localized("Review", context: "verb"), path) },
         ]
     }
 
@@ -148,6 +156,7 @@ struct WardRound: CareHandler {
     {
         let order = item.order
         for stored in [order.stored] + order.dispenses.map(\.stored) { try audit(stored) }
+        for entry in item.held { try audit(entry.stored) }
         for recorded in item.shownDoses { _ = try reader.authorize(.opening, recorded.found) }
         let hasAlert = try alerts.hasAlert(order.stored.row.record, for: reader)
         let timing: (status: String, detail: String?) =
@@ -165,6 +174,7 @@ struct WardRound: CareHandler {
                 html.text(order.title + " ")
                 if hasAlert { html.status(localized("Severe alert"), isUrgent: true) }
                 html.paragraph(directions ?? "", style: "source")
+                for hold in item.holds { html.paragraph(hold, style: "alert") }
             },
             .content { html in
                 html.status(timing.status, isUrgent: item.state == .late || order.wait != nil)

@@ -11,6 +11,8 @@ package struct InpatientChart: Sendable {
     package let alerts: OrderAlerts
     /// Whether nobody has reviewed her home medicines.
     package let awaitsReconciliation: Bool
+    /// As in `PatientRound`. Only a caller who gets `lines` may read them.
+    package let unprescribed: [MedicationEntry]
     let readMs: Int64
     private let patient: Identifier
     private let stay: WardStay
@@ -34,17 +36,23 @@ package struct InpatientChart: Sendable {
         let list = try await MedicationList(of: patient, in: reader, withPast: true)
         guard list.unread.isEmpty else { throw PatientRound.unreadable }
         let doses = try await RecordedDose.all(of: subjects, in: list, access)
+        let others = try await OtherMedicine.all(in: list, access)
         // An ended prescription matters only for omitted doses, which may depend on a page's zone.
-        let orders = try await RoundOrder.all(in: list, doses: doses, during: stay, access).filter {
+        let orders = try await RoundOrder.all(
+            in: list, doses: doses, during: stay, beside: others, access
+        ).filter {
             RoundLine($0, during: stay, nowMs: nowMs + Self.settledMs) != nil || Local.zone == nil
         }
         let current = orders.filter(\.entry.state.isCurrent)
-        let sources = try Self.sources(of: current, subjects, reader)
+        let sources = try Self.sources(of: current, subjects, reader).map { own in
+            own + others.map(\.found)
+        }
         let dayBeginsMs = Duration.hours(14).signedMs
         let turns = list.current.flatMap { [$0.endMs, $0.startMs.map { $0 - dayBeginsMs }] }
         alerts = try await OrderAlerts(
             of: current.map(\.entry.stored.row), about: subjects, access)
         awaitsReconciliation = try stay.awaitsReconciliation(access.records.index)
+        unprescribed = try OtherMedicine.unprescribed(among: others, current, during: stay, access)
         readMs = nowMs
         self.patient = patient
         self.stay = stay

@@ -2,6 +2,15 @@ package import CairnKit
 
 /// The doses of one prescription that were omitted during a stay, and that nobody has resolved.
 package struct OmittedDoses: Sendable {
+    /// What a doctor has decided on a prescription's omitted doses.
+    struct Decision: Sendable {
+        /// It covers those up to this time.
+        let untilMs: Int64
+        let found: FoundRecord
+        /// `nil` for a reader who may not read it.
+        var text: String?
+    }
+
     /// The identifier system of a DetectedIssue that holds a doctor's decision on some.
     private static let system = "urn:cairn:omitted-doses"
     /// A decision covers no dose to come, but a workstation's clock may be this far ahead.
@@ -70,22 +79,25 @@ package struct OmittedDoses: Sendable {
             ]))
     }
 
-    /// The time up to which a doctor has decided on a prescription's omitted doses. A decision
-    /// stands when its author has left.
-    static func decidedMs(of order: VersionRow, _ access: AccessControl) async throws -> Int64 {
+    /// The decision that reaches furthest. It stands when its author has left.
+    static func decision(on order: VersionRow, _ access: AccessControl) async throws -> Decision? {
         let key = TokenMatch.exact(system: system, code: "\(order.record)")
         let found = try access.records.index.matching(
             AlertOverride.type, [.token(parameter: "identifier", anyOf: [key]), CopyMark.absent])
-        var decidedMs = Int64.min
+        var decisions = [Decision]()
         for stored in try await access.records.open(found.map(\.row), for: .rule) {
             let issue = try stored.parsed()
             let author = try PeopleDirectory(state: access.state).person(stored.sidecar.author)
             guard let roles = author?.knownRoles, roles.isEmpty || roles.contains(.practitioner),
                 issue["status"]?.string == "final",
-                let endMs = issue.period("identifiedPeriod")?.endMs
+                let endMs = issue.period("identifiedPeriod")?.endMs,
+                let record = found.first(where: { $0.row.record == stored.row.record })
             else { continue }
-            decidedMs = max(decidedMs, min(endMs, stored.row.lastUpdatedMs + aheadMs))
+            decisions.append(
+                Decision(
+                    untilMs: min(endMs, stored.row.lastUpdatedMs + aheadMs), found: record,
+                    text: issue["mitigation"]?.first?["action"]?.concept))
         }
-        return decidedMs
+        return decisions.max { $0.untilMs < $1.untilMs }
     }
 }

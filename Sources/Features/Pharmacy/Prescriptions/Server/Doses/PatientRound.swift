@@ -8,6 +8,9 @@ package struct PatientRound: Sendable {
         localized("You may not read all prescriptions and doses. Ask a doctor what else is due.")
     }
 
+    /// For each of `unprescribed`.
+    package static var unprescribedNotice: String { localized("Continued, not prescribed") }
+
     /// An incomplete round would be mistaken for a complete one.
     static let unreadable = NodeError(
         .unavailable, "some records cannot be read at the moment",
@@ -19,8 +22,10 @@ package struct PatientRound: Sendable {
     private static let dayMs = Duration.days(1).signedMs
 
     package let lines: [RoundLine]
-    /// Whether an inpatient has an active prescription or an omitted dose that the reader may not
-    /// see, or such a dose of a listed one.
+    /// The medicines that an inpatient's review has continued, and that nobody has prescribed here.
+    package private(set) var unprescribed: [MedicationEntry] = []
+    /// Whether an inpatient has an active prescription, a hold or an omitted dose that the reader
+    /// may not see, or such a dose of a listed one.
     package private(set) var hasHidden = false
     package let subjects: [Identifier]
     package let stay: WardStay?
@@ -42,16 +47,26 @@ package struct PatientRound: Sendable {
         let opened = try await reader.opened(all: found)
         let stay: WardStay? =
             if let visit { try await WardStay(visit, reader.records) } else { nil }
-        let orders = try await RoundOrder.all(
+        let others = try await OtherMedicine.all(in: list, access)
+        var orders = try await RoundOrder.all(
             in: list, doses: RecordedDose.all(found, opened: opened, in: list, access),
-            during: stay, access)
+            during: stay, beside: others, access)
+        let isDeceased = try access.isDeceased(patient)
+        if isDeceased { orders = [] }
+        for place in orders.indices {
+            guard let decided = orders[place].decision?.found else { continue }
+            let mayRead = try reader.mayRead(decided) && reader.authorize(.opening, decided)
+            if !mayRead { orders[place].decision?.text = nil }
+        }
         self.subjects = subjects
         self.stay = stay
         self.list = list
         doses = opened
         lines = orders.compactMap { RoundLine($0, during: stay, nowMs: nowMs) }
             .sorted { $0.rank < $1.rank }
-        if let stay, stay.isInpatient, !subjects.isEmpty {
+        if let stay, stay.isInpatient, !subjects.isEmpty, !isDeceased {
+            unprescribed = try OtherMedicine.unprescribed(
+                among: others, orders, during: stay, access)
             hasHidden = try await hides(of: patient, during: stay, reader)
         }
     }
@@ -67,6 +82,7 @@ package struct PatientRound: Sendable {
             RecordedDose.clauses(subjects) + [.reference(parameter: "request", anyOf: requests)]
         guard
             try reader.hidden("MedicationRequest", own + [.status(RecordStatus.openOrder)]).isEmpty,
+            try reader.hidden("MedicationStatement", own + [.status(["on-hold"])]).isEmpty,
             try lines.isEmpty || reader.hidden(RecordedDose.type, listed).isEmpty
         else { return true }
         let since = DateMatch(.greaterOrEqual, lowMs: stay.startMs, highMs: stay.startMs)

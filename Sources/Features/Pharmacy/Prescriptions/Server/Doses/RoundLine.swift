@@ -40,6 +40,32 @@ package struct RoundLine: Sendable {
     /// Its own doses and all that were given of its ingredients, the newest first.
     package var doses: [RecordedDose] { prescribed.doses }
 
+    /// The other current medicines that have one of its ingredients, and are on hold.
+    package var held: [MedicationEntry] { prescribed.held }
+
+    /// A clause for each of `held`, with its reason.
+    package var holds: [String] {
+        held.map { entry in
+            let parts: [String?] = [entry.title, entry.statusNote.reason]
+            let named = Local.joined(parts.compactMap(\.self), separator: " · ")
+            return localized("the same ingredient is on hold: \(named)")
+        }
+    }
+
+    /// The holds, and a doctor's decision on an omitted dose until a dose is given after it. Only
+    /// a `PatientRound` has checked who may read that decision.
+    package var cautions: [String] {
+        guard let decision = prescribed.decision else { return holds }
+        let decidedAtMs = decision.found.row.lastUpdatedMs
+        let isOutdated = doses.contains { dose in
+            dose.wasGiven && prescribed.isOwn(dose) && dose.atMs > decision.untilMs
+                && dose.found.row.lastUpdatedMs > decidedAtMs
+        }
+        guard !isOutdated else { return holds }
+        let parts: [String?] = [localized("a doctor decided on an omitted dose"), decision.text]
+        return holds + [parts.compactMap(\.self).joined(separator: ": ")]
+    }
+
     /// The last dose of any of its ingredients, under any prescription.
     package var lastGiven: RecordedDose? { doses.first(where: \.wasGiven) }
 

@@ -42,16 +42,20 @@ struct RoundOrder: Sendable {
     let spells: [Spell]
     /// When it was prescribed, and when it was first stored.
     let prescribedMs, writtenMs: Int64
-    /// A doctor has decided on the doses that were omitted up to this time.
-    let decidedMs: Int64
+    var decision: OmittedDoses.Decision?
+    /// The other current medicines that have one of its ingredients, and are on hold.
+    var held: [MedicationEntry] = []
     /// Its own and all that were given of its ingredients, the newest first.
     var doses: [RecordedDose] = []
 
     var entry: MedicationEntry { current.entry }
 
+    /// A doctor has decided on the doses that were omitted up to this time.
+    var decidedMs: Int64 { decision?.untilMs ?? .min }
+
     static func all(
         in list: MedicationList, doses: [RecordedDose], during stay: WardStay?,
-        _ access: AccessControl
+        beside others: [OtherMedicine] = [], _ access: AccessControl
     ) async throws -> [RoundOrder] {
         let records = access.records
         let stayMs = stay?.startMs ?? .max
@@ -81,8 +85,12 @@ struct RoundOrder: Sendable {
                 spells: try await Self.spells(of: current, history, sinceMs: stayMs, records),
                 prescribedMs: min(authored?.highMs ?? entry.startMs ?? writtenMs, writtenMs),
                 writtenMs: writtenMs,
-                decidedMs: try await OmittedDoses.decidedMs(of: row, access))
+                decision: try await OmittedDoses.decision(on: row, access))
             order.doses = doses.filter(order.concerns)
+            for other in others where other.entry.isOnHold && other.found.row.record != row.record {
+                guard !other.ingredients.isDisjoint(with: order.ingredients) else { continue }
+                order.held.append(other.entry)
+            }
             all.append(order)
         }
         return all
