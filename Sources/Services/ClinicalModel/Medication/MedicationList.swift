@@ -11,7 +11,7 @@ package import RecordStore
 package struct MedicationEntry: Sendable {
     package let stored: StoredVersion
     package let json: JSONView
-    package let state: MedicationState
+    package fileprivate(set) var state: MedicationState
     /// A statement that it was stopped, by a member that cannot change this record.
     package fileprivate(set) var reportedStop: JSONView?
 
@@ -152,9 +152,12 @@ package struct MedicationList: Sendable {
         dispenses = try Dispense.byPrescription(
             versions.filter { !Self.types.contains($0.row.type) })
         var entries = [(startMs: Int64, entry: MedicationEntry)]()
+        // A death changes no medicine's record, whichever program or member reports it.
+        let isDeceased = try reader.access.isDeceased(patient)
         for stored in versions.reversed() where Self.types.contains(stored.row.type) {
-            let entry = try MedicationEntry(
+            var entry = try MedicationEntry(
                 stored, nowMs: nowMs, dispenses: dispenses[stored.row.reference] ?? [])
+            if isDeceased, entry.state.isCurrent { entry.state = .past("deceased") }
             entries.append((entry.startMs ?? .min, entry))
         }
         for (_, entry) in entries.sorted(by: { $0.startMs > $1.startMs }) {
