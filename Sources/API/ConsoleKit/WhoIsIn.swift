@@ -60,10 +60,33 @@ extension WhoIsIn {
     }
 }
 
+/// A service that knows names of staff who have no Practitioner.
+package protocol StaffNameSource: Sendable {
+    /// `nil` if it has no name for them.
+    func name(of person: Identifier) throws -> String?
+}
+
 extension Handlers {
-    /// A person's display name from their Practitioner. Their Patient is used only if `isOwn`,
-    /// because it is a protected record.
+    /// A person's display name: the recorded one, or else what administrators call their staff.
     package func name(of person: Identifier, isOwn: Bool) async -> String? {
+        if let recorded = await recordedName(of: person, isOwn: isOwn) { return recorded }
+        return listedName(of: person)
+    }
+
+    /// Administrators also name patients and guardians, and those names are not for everybody.
+    private func listedName(of person: Identifier) -> String? {
+        FailureLog.attempt("reading a listed name") { () throws -> String? in
+            guard let roles = try node.people.person(person)?.knownRoles,
+                !roles.subtracting([.patient, .guardian]).isEmpty
+            else { return nil }
+            let sources = node.services.all((any StaffNameSource).self)
+            return try sources.compactMap { try $0.name(of: person) }.first
+        }
+    }
+
+    /// A person's name from their Practitioner. Their Patient is used only if `isOwn`, because it
+    /// is a protected record.
+    package func recordedName(of person: Identifier, isOwn: Bool) async -> String? {
         for type in ["Practitioner"] + (isOwn ? ["Patient"] : []) {
             guard let stored = await introduction(type, of: person) else { continue }
             let name = FailureLog.attempt("reading a person's name") {

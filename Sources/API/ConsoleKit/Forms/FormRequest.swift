@@ -1,4 +1,5 @@
 import HTTPKit
+import Localization
 import NodeSupport
 import RecordStore
 import Synchronization
@@ -108,6 +109,13 @@ final class FormRequest: Sendable {
             return nil
         }
         state.withLock { $0.hasReturned = true }
-        return (returning.conflict, returning.posted.merging(typed, into: present, of: form.fields))
+        var conflict = returning.conflict
+        let lost = returning.posted.typing(in: typed, outside: form.fields)
+        if !lost.isEmpty {
+            let typing = Local.joined(lost, separator: "; ")
+            let sentence = localized("You typed this in fields that are no longer here: \(typing)")
+            conflict.differences.append(Difference(sentences: [sentence]))
+        }
+        return (conflict, returning.posted.merging(typed, into: present, of: form.fields))
     }
 }

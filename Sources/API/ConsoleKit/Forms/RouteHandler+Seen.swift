@@ -64,17 +64,23 @@ extension RouteHandler {
     /// one of the fields would now begin with another value.
     ///
     /// The user's own versions pass, so that a repeated request gets its handler's answer.
-    func requirePageSeen(fields: [Field] = []) async throws {
+    ///
+    /// - Parameter fields: the form's present ones, once they are known.
+    func requirePageSeen(fields: [Field]? = nil) async throws {
         guard let request = FormRequest.current, let seen = request.seen,
             let values = request.values, let person = call.caller?.person
         else { return }
-        let outdated = fields.filter { field in
+        let outdated = (fields ?? []).filter { field in
             field.isVisible && seen.isOutdated(field)
                 && values[field.name] ?? "" != FormValues.trimmed(field.initial)
         }
-        let changes = try unseen(among: namedRecords()).filter { change in
+        // A field that has gone may have been filled in on the Patient meanwhile.
+        let lost: [String] = fields.map { seen.typing(in: values, outside: $0) } ?? []
+        let hasOtherFields = !outdated.isEmpty || !lost.isEmpty
+        let named = try namedRecords(withChart: !lost.isEmpty)
+        let changes = try unseen(among: named).filter { change in
             let isOwn = change.versions.allSatisfy { $0.author == person }
-            return try (!isOwn || !outdated.isEmpty) && mayRead(change.newest)
+            return try (!isOwn || hasOtherFields) && mayRead(change.newest)
         }
         guard !changes.isEmpty || !outdated.isEmpty, try !wasSaved(values) else { return }
         var found = FormConflict()
@@ -91,7 +97,9 @@ extension RouteHandler {
     }
 
     /// A Patient's id only says whose chart it is, unless the path has the type too.
-    private func namedRecords() throws -> [VersionRow] {
+    ///
+    /// - Parameter withChart: counts that Patient all the same.
+    private func namedRecords(withChart: Bool) throws -> [VersionRow] {
         guard call.endpoint.traits.contains(.onRecords) else { return [] }
         let texts = try call.arguments + call.parameters().map { $0.value }
         let names = texts.flatMap { $0.split(separator: "/") }.map { String($0) }
@@ -107,6 +115,7 @@ extension RouteHandler {
             let typed = rows.filter { names.contains($0.type) }
             let isChart = rows.contains { $0.type == "Patient" }
             named += typed.isEmpty && !isChart ? rows : typed
+            if withChart { named += rows.filter { $0.type == "Patient" } }
         }
         return named
     }
@@ -185,8 +194,30 @@ extension RouteHandler {
         }
         if let old, let new {
             result.details = try Difference.details(from: old, to: new, for: reader)
+            if let next = try await successor(of: new, for: reader) {
+                let parts: [String?] = [next.title, next.detail]
+                let medicine = Local.joined(parts.compactMap { $0 })
+                result.sentences.append(localized("Replaced by: \(medicine)"))
+            }
         }
         return result
+    }
+
+    /// The current prescription that took the place of a stopped one, if the reader may see it.
+    private func successor(of stored: StoredVersion, for reader: RecordReader) async throws
+        -> MedicationEntry?
+    {
+        guard stored.row.type == "MedicationRequest",
+            try stored.parsed()["status"]?.string == "stopped",
+            let subject = try records.index.subject(of: stored.row.record),
+            let patient = try records.index.records(ofSubject: subject, type: "Patient").first
+        else { return nil }
+        do {
+            let list = try await MedicationList(of: patient.record, in: reader, withPast: true)
+            return list.successor(of: stored.row)
+        } catch let error as NodeError where [.notFound, .gone, .forbidden].contains(error.code) {
+            return nil
+        }
     }
 
     /// `nil` if the version is hidden from the reader, or has no content.

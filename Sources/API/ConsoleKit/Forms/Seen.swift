@@ -113,6 +113,15 @@ struct Seen: Sendable {
         return initial == Self.shortDigest(typed.list(field.name).joined(separator: "\n"))
     }
 
+    /// What the user typed into fields that the form no longer has.
+    func typing(in typed: FormValues, outside fields: [Field]) -> [String] {
+        let gone = Set(typed.values.keys).subtracting(fields.map(\.name)).sorted()
+        return gone.flatMap { name -> [String] in
+            let field = Field(name, name)
+            return includes(field) && !isUntouched(field, in: typed) ? typed.list(name) : []
+        }
+    }
+
     /// What was typed, with the present values of the fields that the user left alone.
     func merging(_ typed: FormValues, into present: FormValues, of fields: [Field]) -> FormValues {
         let visible = fields.filter(\.isVisible)

@@ -16,7 +16,7 @@ package enum GovernanceFeature: NodeFeature {
                 engine: context.records.committer.engine, clock: context.clock,
                 retries: RetryQueue("activation", context.services)),
             as: (any BackgroundWorker).self, (any BlockObserver).self)
-        context.services.add(try Roster(context))
+        context.services.add(try Roster(context), as: (any StaffNameSource).self)
     }
 }
 

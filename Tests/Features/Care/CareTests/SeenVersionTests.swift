@@ -39,6 +39,9 @@ private struct HeldForm {
             try await aRecordThatOnlyTheTypingNamesIsChecked(clinic)
             try await aButtonAsksAndHidesWhatTheDeskMayNotRead(clinic, colleague)
             try await aFormWithoutRecordsKeepsBothChanges(clinic)
+            try await typingForAFieldThatHasGoneIsShown(clinic)
+            try await aDifferenceHasOnlyWhatCameOrWent(clinic, colleague)
+            try await aStoppedPrescriptionNamesItsSuccessor(clinic, colleague)
         }
     }
 
@@ -188,5 +191,58 @@ private struct HeldForm {
         #expect(asked.status == 409 && asked.shows(Self.notice, "555 0100", "555 0199"))
         #expect(try await HeldForm(path, in: asked).send(as: administrator, zone).status == 204)
         #expect(try await administrator.get(path).shows("2 Hill Road", "555 0199"))
+    }
+
+    /// The first clerk has no Practitioner, and is named by an administrator.
+    private func typingForAFieldThatHasGoneIsShown(_ clinic: Clinic) async throws {
+        let clerk = clinic.clerk
+        let first = try await clinic.site.enrol(.registrationClerk)
+        try await clinic.site.administrator.save("/people/\(first.id)/name", ["name": "Mele Tui"])
+        let path = "/care/patients/41/details"
+        let form = try await open(path, as: clerk)
+        try await first.save(path, ["city": "Vaitogi"])
+        let alone = try await form.send(as: clerk, ["city": "Leone"])
+        #expect(alone.status == 409 && alone.shows("changed by Mele Tui", "Vaitogi", "Leone"))
+        let asked = try await form.send(as: clerk, ["city": "Leone", "street": "2 Main Road"])
+        #expect(asked.status == 409 && asked.shows("no longer here", "Leone"))
+        #expect(try await HeldForm(path, in: asked).send(as: clerk).status == 204)
+        let stored = try await clerk.get("/fhir/Patient/41")
+        #expect(stored.shows("Vaitogi", "2 Main Road") && !stored.shows("Leone"))
+    }
+
+    private func aDifferenceHasOnlyWhatCameOrWent(_ clinic: Clinic, _ colleague: TestPerson)
+        async throws
+    {
+        let common = #""status":"final","code":{"text":"Span"},"valueString":"wide","#
+        let before = #""performer":[{"display":"Ana"},{"display":"Ben"}]"#
+        let now =
+            #""performer":[{"display":"Ben"},{"display":"Ana"}],"#
+            + #""extension":[{"url":"https://example.org/entry","extension":["#
+            + #"{"url":"kind","valueCode":"payment"},"#
+            + #"{"url":"amount","valueMoney":{"value":10,"currency":"USD"}}]}]"#
+        try await write("Observation", "span", common + before, as: clinic.doctor)
+        let form = try await open("/corrections/Observation/span/amend", as: clinic.doctor)
+        try await write("Observation", "span", common + now, as: colleague)
+        let asked = try await form.send(as: clinic.doctor, ["reason": "Typo"])
+        #expect(asked.status == 409 && asked.shows(Self.notice, "Payment", "10 USD"))
+        #expect(!asked.shows("Ben; Ana"))
+    }
+
+    private func aStoppedPrescriptionNamesItsSuccessor(_ clinic: Clinic, _ colleague: TestPerson)
+        async throws
+    {
+        func order(_ status: String, _ dose: String) -> String {
+            #""status":"\#(status)","intent":"order","#
+                + #""medicationCodeableConcept":{"text":"Amlodipine"},"#
+                + #""dosageInstruction":[{"text":"\#(dose) once a day"}]"#
+        }
+        let type = "MedicationRequest"
+        try await write(type, "low", order("active", "5 mg"), as: clinic.doctor)
+        let form = try await open("/care/patients/41/stop?medicine=\(type)/low", as: clinic.doctor)
+        try await write(type, "low", order("stopped", "5 mg"), as: colleague)
+        let prior = #","priorPrescription":{"reference":"MedicationRequest/low"}"#
+        try await write(type, "high", order("active", "10 mg") + prior, as: colleague)
+        let asked = try await form.send(as: clinic.doctor, ["reason": "Oedema"])
+        #expect(asked.status == 409 && asked.shows("Replaced by: Amlodipine", "10 mg once a day"))
     }
 }

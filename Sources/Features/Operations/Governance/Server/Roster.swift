@@ -69,6 +69,10 @@ package final class Roster: Sendable {
     }
 }
 
+extension Roster: StaffNameSource {
+    package func name(of person: Identifier) throws -> String? { try self[person].name }
+}
+
 extension Digest {
     /// The start of a key's id, for two people to compare aloud.
     package var code: String {

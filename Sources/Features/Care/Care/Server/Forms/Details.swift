@@ -8,16 +8,12 @@ extension EntryForm {
         hint: translatable(
             "To change a recorded value, choose Amend details on the chart."),
         roles: CareRoles.reception, fields: { try await $0.missingDetails() },
-        entries: { chart, values in
+        entries: { chart, posted in
             let handler = chart.handler
             let old = chart.patient.json
             let missing = Set(try await chart.missingDetails().map(\.name))
-            let typed = values.values.filter { $0.key != "form-key" }
-            guard missing.isSuperset(of: typed.keys) else {
-                throw FormError(
-                    nil,
-                    localized("Somebody has just recorded one of these details. Check the chart."))
-            }
+            let typed = posted.values.filter { missing.contains($0.key) }
+            let values = FormValues(typed)
             guard missing.contains("number") || typed.keys.contains(where: { $0 != "system" })
             else {
                 throw FormError(nil, localized("Enter at least one value."))

@@ -69,7 +69,8 @@ package struct PeopleHandler: RouteHandler {
         let grant = Form(
             "Grant a role", action: "\(listed.path)/grant", fields: [try roleField(for: person)],
             button: "Grant role")
-        let isNamedHere = try await name(of: person.id, isOwn: false) == nil || publishesNames
+        let recorded = await handlers.recordedName(of: person.id, isOwn: false)
+        let isNamedHere = try recorded == nil || publishesNames
         return await page(title: listed.name) { html in
             html.element("p", [("class", "lead quiet")]) { html in
                 html.text(listed.status.map { ConsolePage.sentence($0) + " " } ?? "")
