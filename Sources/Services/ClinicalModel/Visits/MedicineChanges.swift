@@ -6,6 +6,14 @@ import Localization
 import NodeSupport
 import RecordStore
 
+/// Knows which entries of a medication list are of one treatment.
+package protocol TreatmentMatching {
+    /// Equal for the entries of one treatment.
+    func treatment(of entry: MedicationEntry) throws -> Set<String>
+    /// Whether both say to take the same amount of the same, equally often.
+    func agree(_ one: MedicationEntry, _ other: MedicationEntry) throws -> Bool
+}
+
 /// What became of each of a patient's medicines in a visit.
 package struct MedicineChanges {
     /// In the order in which they are told.
@@ -20,6 +28,24 @@ package struct MedicineChanges {
             case .continued: localized("Medicines continued")
             case .stopped: localized("Medicines stopped")
             case .later: localized("Medicines started since")
+            }
+        }
+    }
+
+    /// What there is to say of one entry and those that it replaced.
+    private struct Account {
+        let outcome: Outcome
+        let line: SummaryLine
+        let entry: MedicationEntry
+        /// What was taken when the visit began; `nil` if it was started since.
+        let before: MedicationEntry?
+
+        /// The greatest leads its treatment's line: a hold, or else what lasts longest.
+        var rank: (Int, Int64, Int) {
+            switch outcome {
+            case .stopped: (0, 0, before == nil ? 0 : 1)
+            case .held: (2, 0, 0)
+            default: (1, entry.endMs ?? .max, outcome == .continued ? 0 : 1)
             }
         }
     }
@@ -60,8 +86,8 @@ package struct MedicineChanges {
     }
 
     /// Every current medicine and every one that ended in the visit is in exactly one of them. A
-    /// medicine's earlier prescriptions are part of its line.
-    package func sections() async throws -> [SummarySection] {
+    /// treatment has one line, which tells of all its entries.
+    package func sections(_ treatments: some TreatmentMatching) async throws -> [SummarySection] {
         let concerned = entries.filter {
             $0.state.isCurrent || (ending(of: $0)?.atMs ?? .max) >= scope.openedMs
         }
@@ -71,15 +97,64 @@ package struct MedicineChanges {
         let chains = try concerned.map { (entry: $0, former: try former(of: $0, among: ended)) }
         let replaced = Set(chains.flatMap(\.former).map(\.stored.row.record))
         var lines = [Outcome: [SummaryLine]]()
+        var groups = [(treatment: Set<String>, accounts: [Account])]()
         for (entry, former) in chains where !replaced.contains(entry.stored.row.record) {
-            guard let (outcome, line) = try await tell(entry, after: former) else { continue }
+            guard let account = try await tell(entry, after: former) else { continue }
+            let treatment = try treatments.treatment(of: entry)
+            if account.outcome == .later {
+                lines[.later, default: []].append(account.line)
+            } else if let place = groups.firstIndex(where: { $0.treatment == treatment }) {
+                groups[place].accounts.append(account)
+            } else {
+                groups.append((treatment: treatment, accounts: [account]))
+            }
+        }
+        for group in groups {
+            let (outcome, line) = try Self.join(group.accounts, treatments)
             lines[outcome, default: []].append(line)
         }
         return Outcome.allCases.map { SummarySection($0.title, lines[$0] ?? []) }
     }
 
+    /// Leaves out only an entry that goes on, and says the same as the leading one.
+    private static func join(_ accounts: [Account], _ treatments: some TreatmentMatching) throws
+        -> (Outcome, SummaryLine)
+    {
+        let ranked = accounts.sorted { $0.rank > $1.rank }
+        let lead = ranked[0]
+        guard ranked.count > 1 else { return (lead.outcome, lead.line) }
+        func covers(_ listed: [MedicationEntry], _ others: [MedicationEntry]) throws -> Bool {
+            try others.allSatisfy { other in try listed.contains { try treatments.agree($0, other) }
+            }
+        }
+        let before = ranked.compactMap(\.before)
+        let after = ranked.filter { $0.outcome != .stopped }.map(\.entry)
+        var outcome = lead.outcome
+        if outcome != .held, outcome != .stopped, !before.isEmpty {
+            let isKept = try covers(before, after) && covers(after, before)
+            outcome = isKept && !ranked.contains { $0.outcome == .changed } ? .continued : .changed
+        }
+        var details: [String?] = lead.line.detail.isEmpty ? [] : [lead.line.detail]
+        var mentioned = Array(lead.line.sources.dropFirst())
+        for other in ranked.dropFirst() {
+            let isPlain = other.outcome == .started || other.outcome == .continued
+            if isPlain, try treatments.agree(lead.entry, other.entry) { continue }
+            let text = other.line.text
+            mentioned += other.line.sources
+            if other.outcome != .stopped {
+                details.append(localized("Also listed: \(text)"))
+            } else if outcome == .changed, other.before != nil {
+                details.append(localized("Before: \(text)"))
+            } else {
+                details.append(localized("Another entry has ended: \(text)"))
+            }
+        }
+        let line = SummaryLine(lead.line.stored, lead.line.title, details, mentioning: mentioned)
+        return (outcome, line)
+    }
+
     private func tell(_ entry: MedicationEntry, after former: [MedicationEntry]) async throws
-        -> (Outcome, SummaryLine)?
+        -> Account?
     {
         let first = former.last ?? entry
         var mentioned = former.map(\.stored)
@@ -91,7 +166,8 @@ package struct MedicineChanges {
         let isNamed = scope.isNamed(by: first.json)
         let sinceMs = try recordedMs(first)
         guard isNamed || sinceMs <= scope.closedMs else {
-            return entry.state.isCurrent ? (.later, line([entry.detail])) : nil
+            guard entry.state.isCurrent else { return nil }
+            return Account(outcome: .later, line: line([entry.detail]), entry: entry, before: nil)
         }
         // A home medicine that is recorded in a visit was taken before it.
         let isNew =
@@ -102,7 +178,9 @@ package struct MedicineChanges {
             let cause =
                 end.reason.map { localized("Reason: \($0)") } ?? entry.caveat.map(translated)
             let day = end.reason == nil ? nil : Local.day(end.atMs)
-            return (.stopped, line([entry.directions, origin, day, cause]))
+            return Account(
+                outcome: .stopped, line: line([entry.directions, origin, day, cause]), entry: entry,
+                before: isNew ? nil : first)
         }
         let before = isNew ? first : try await atOpening(first)
         let changes = former.reversed().compactMap { ending(of: $0)?.reason }
@@ -124,7 +202,8 @@ package struct MedicineChanges {
         if isHeld, let reason = entry.json["statusReason"]?.concept { reasons.append(reason) }
         for reason in reasons { details.append(localized("Reason: \(reason)")) }
         let outcome: Outcome = isHeld ? .held : isNew ? .started : isChanged ? .changed : .continued
-        return (outcome, line(details))
+        return Account(
+            outcome: outcome, line: line(details), entry: entry, before: isNew ? nil : before)
     }
 
     /// When and why it ended; `nil` if it goes on.

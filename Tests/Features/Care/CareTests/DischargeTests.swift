@@ -52,6 +52,7 @@ import Testing
         try await Clinic.with { clinic in
             try await letterAndSummaryAgree(Stay("told", clinic))
             try await whatContinuesIsCheckedTogether(Stay("checked", clinic))
+            try await aTreatmentHasOneLine(Stay("twice", clinic))
             try await aNurseDecidesNothing(Stay("nursed", clinic))
             try await aDeathIsRecorded(Stay("died", clinic))
         }
@@ -155,6 +156,47 @@ import Testing
         try await doctor.confirm(stay.path, form, "Not checked")
         #expect(try await stay.letter().contains("Tablets"))
         #expect(try await doctor.get("/fhir/DocumentReference?patient=\(stay.id)").shows(#""PSY""#))
+    }
+
+    private func aTreatmentHasOneLine(_ stay: Stay) async throws {
+        let doctor = stay.clinic.doctor
+        let wardOrders = [
+            ("Apixaban", "5 mg", "active"), ("Amlodipine", "10 mg", "active"),
+            ("Atenolol", "5 mg", "on-hold"),
+        ]
+        var form = [String: String]()
+        for (name, _, _) in wardOrders {
+            try await stay.takes(name, #","dosage":[{"text":"5 mg by mouth once a day"}]"#)
+            form["MedicationStatement-\(name).decision"] = "continue"
+        }
+        try await doctor.confirm("/care/patients/\(stay.id)/reconcile", form, "Not checked")
+        for (name, dose, status) in wardOrders {
+            let dosage = #","dosageInstruction":[{"text":"\#(dose) once daily"}]"#
+            try await stay.order("ward\(name)", name, status, stay.encounter + dosage)
+            form["MedicationRequest-ward\(name).decision"] = "continue"
+        }
+        form["outcome"] = "home"
+        form["time"] = moment()
+        let asked = try await doctor.post(stay.path, form: form)
+        #expect(asked.shows("Two entries for one medicine differ") && !asked.shows("Give a reason"))
+
+        try await stay.order("second", "Apixaban 5 mg tablet", "active", stay.encounter)
+        form["MedicationRequest-second.decision"] = "continue"
+        #expect(try await doctor.post(stay.path, form: form).shows("Give a reason", "Duplicate"))
+        try await stay.order("second", "Apixaban 5 mg tablet", "entered-in-error", stay.encounter)
+        form["MedicationRequest-second.decision"] = nil
+
+        form["MedicationStatement-Amlodipine.decision"] = "stop"
+        form["MedicationStatement-Amlodipine.reason"] = "Dose raised"
+        let page = try await doctor.confirm(stay.path, form, "is stopped: Dose raised")
+        let letter = try await stay.letter()
+        let lines = letter.split(separator: "\n")
+        let outcomes = ["Apixaban": "continued", "Amlodipine": "changed", "Atenolol": "on hold"]
+        for (name, outcome) in outcomes {
+            #expect(letter.contains("Medicines \(outcome)\n- \(name)"), "\(letter)")
+            #expect(lines.filter { $0.contains(name) }.count == 1, "\(letter)")
+        }
+        #expect(try await doctor.get(page).text.contains("<h3>Medicines changed</h3>"))
     }
 
     private static let labelled =

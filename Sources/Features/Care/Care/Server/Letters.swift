@@ -30,6 +30,16 @@ struct Letters: CareHandler {
         }
     }
 
+    /// A discharge letter is plain text. A part's heading is a first line that is no sentence.
+    private static func writeParts(_ text: String, _ html: inout HTML) {
+        for part in text.split(separator: "\n\n") {
+            let lines = part.split(separator: "\n", maxSplits: 1).map { String($0) }
+            let hasHeading = lines.count == 2 && !lines[0].contains { ".:".contains($0) }
+            if hasHeading { html.element("h3", lines[0]) }
+            html.paragraph(hasHeading ? lines[1] : String(part), style: "typed")
+        }
+    }
+
     /// GET /care/documents/{id}
     func documentPage() async throws -> Response {
         try requireNoQuery()
@@ -38,7 +48,14 @@ struct Letters: CareHandler {
             note.reading.shownTitle, about: note,
             [(localized("Date"), LocalTime.words(note.reading.time.start))]
         ) { html in
-            for text in note.notes { html.paragraph(text, style: "typed") }
+            let hasParts = note.json.identifiers.contains { $0.system == VisitSummary.letterSystem }
+            for text in note.notes {
+                if hasParts {
+                    Self.writeParts(text, &html)
+                } else {
+                    html.paragraph(text, style: "typed")
+                }
+            }
             html.paragraph(note.json.references("author").first?.display ?? "", style: "signature")
         }
         return await page(title: note.reading.shownTitle) { html in

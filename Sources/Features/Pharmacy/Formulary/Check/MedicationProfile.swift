@@ -4,7 +4,7 @@ package import CairnKit
 package struct MedicationProfile: Sendable {
     /// A current allergy or medicine.
     package struct Entry: Sendable {
-        let item: ProposedMedicine
+        var item: ProposedMedicine
         package let memberName: String
         package let record: Identifier
         /// The prescription that a substitute was dispensed for.

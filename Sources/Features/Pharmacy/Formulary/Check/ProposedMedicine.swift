@@ -12,6 +12,10 @@ package struct ProposedMedicine: Sendable {
     private(set) var startMs: Int64?
     /// The displays of its codes, its ingredients, and the substances of its reactions.
     private(set) var otherNames: [String] = []
+    /// Whether it is a home medicine, or another member's prescription.
+    var isFromHome = false
+    /// The end of the last stay in which a doctor continued this home medicine.
+    var continuedUntilMs: Int64?
 
     /// SNOMED CT's and the International Patient Summary's "no known (drug) allergy".
     private static let denialCodes = Vocabulary.set(
@@ -40,6 +44,7 @@ package struct ProposedMedicine: Sendable {
         names += medicine.items("ingredient").compactMap { $0.reference("itemReference")?.display }
         self.init(text: names.first ?? "", dose: Self.directions(of: resource))
         startMs = MedicationCourse(resource).startMs
+        isFromHome = resource.resourceType == "MedicationStatement"
         codings = all.compactMap { coding in coding.code.map { (coding.system ?? "", $0) } }
         otherNames = names.filter { $0 != text }
         let supply = resource["dispenseRequest"]?.quantity("quantity")

@@ -45,7 +45,10 @@ struct SafetyCheck {
                     .allergy, severity, "Allergy: \(entry.sentence) \(reason)", [entry.record])
             }
         }
-        let taken: [Taken] = patient.medicines.map { ($0, resolve($0.item)) }
+        let others = patient.medicines.filter {
+            !isWardOrder(medicine, for: $0.item) && !isWardOrder($0.item, for: medicine)
+        }
+        let taken: [Taken] = others.map { ($0, resolve($0.item)) }
         for (entry, current) in taken {
             noteDoubts(
                 current, "The current medicine", entry.item, "Interactions and duplicates", &report)

@@ -40,6 +40,7 @@ extension MedicationProfile {
         medicines = try list.current.map {
             try entry($0.stored, try JSONDocument(parsing: $0.stored.served()).root)
         }
+        try noteHomeMedicines(list.current, of: person.subjects, reader.records.index)
         prohibited = try list.prohibited.map { try entry($0.stored, $0.json) }
         for past in list.past {
             if let reason = past.json["statusReason"]?.concept {
@@ -71,6 +72,24 @@ extension MedicationProfile {
         gaps += list.unread.map(Self.unreadable)
         try await readWeight(patient, reader)
         try noteGaps(reader)
+    }
+
+    /// - Parameter current: in the order of `medicines`.
+    private mutating func noteHomeMedicines(
+        _ current: [MedicationEntry], of subjects: [Identifier], _ index: RecordIndex
+    ) throws {
+        let places = current.indices.filter {
+            medicines[$0].item.isFromHome || current[$0].stored.sidecar.origin != nil
+        }
+        guard !places.isEmpty else { return }
+        let reviews = try Self.reconciliations(of: subjects, index)
+        for place in places {
+            let home = current[place]
+            medicines[place].item.isFromHome = true
+            guard !home.isOnHold, home.reportedStop == nil else { continue }
+            let since = reviews.filter { $0.atMs >= home.stored.row.lastUpdatedMs }
+            medicines[place].item.continuedUntilMs = since.map(\.untilMs).max()
+        }
     }
 
     private mutating func noteGaps(_ reader: RecordReader) throws {

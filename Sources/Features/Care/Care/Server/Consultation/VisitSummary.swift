@@ -1,4 +1,5 @@
 import CairnKit
+import Formulary
 import Orders
 
 /// What a visit's summary and a discharge letter say, as far as the caller may read.
@@ -53,7 +54,8 @@ struct VisitSummary {
         if list.current.isEmpty {
             sections.append(SummarySection(localized("Current medicines"), [], notes: unknown))
         }
-        sections += try await MedicineChanges(list, in: scope, stopping: stopping).sections()
+        sections += try await MedicineChanges(list, in: scope, stopping: stopping)
+            .sections(Treatments(care.services))
         sections.append(SummarySection(localized("Pending or preliminary"), pending))
         sections += try await care.reader.orders.results(in: scope)
         let orders = try await lines("ServiceRequest", besides: pending)

@@ -114,6 +114,8 @@ extension Chart {
 
     fileprivate func hold(_ values: FormValues) async throws -> [JSONObject] {
         let entries = try chosen(among: await holdable(), values)
+        let running = try await stoppable().filter { !$0.isOnHold }
+        confirm(try Treatments(handler.services).notices(beside: entries, among: running))
         return try await asStored(entries).map {
             $0.holding(reason: values["reason"] ?? "", by: author, nowMs: handler.nowMs)
         }
@@ -163,6 +165,8 @@ extension Chart {
             let isSame = kept != nil || product.hasSubstances(of: formulary.product(old.name ?? ""))
             let continued = old.continuation(isSameMedicine: isSame, nowMs: handler.nowMs)
             for (name, value) in continued.members { statement[name] = value }
+            let all = try await stoppable()
+            confirm(try Treatments(handler.services).notices(beside: [old], among: all))
             if old.isOnHold { confirm([localized("It stays on hold until somebody resumes it.")]) }
         }
         let report = try await SafetyHandler(handler.context).safetyCheck(
@@ -220,15 +224,11 @@ extension Chart {
     }
 
     fileprivate func stop(_ values: FormValues) async throws -> [JSONObject] {
-        let named = values.list("medicines")
         let all = try await stoppable()
         let chosen = try self.chosen(among: all, values)
-        // Such as a renewal that overlaps the prescription before it.
+        let others = try Treatments(handler.services).others(beside: chosen, among: all)
         confirm(
-            all.filter { other in
-                !named.contains(other.stored.row.reference)
-                    && chosen.contains { $0.title == other.title }
-            }.map {
+            others.map {
                 localized("Another entry for \($0.title) stays current unless you tick it too.")
             })
         return try await stop(chosen, reason: values["reason"] ?? "")

@@ -47,7 +47,7 @@ struct DischargePage: CareHandler {
         ]
         let form = Form(
             localized("Discharge"), action: Self.path(stay.id),
-            fields: try fields + chart.reconciliationFields(list) + letterFields,
+            fields: try chart.reconciliationFields(list) + fields + letterFields,
             button: localized("Discharge"), cancel: "/patients/\(chart.patient.id)"
         ) { html in
             html.element("p", line(stay.visitTitle, LocalTime.words(stay.reading.time.start)))

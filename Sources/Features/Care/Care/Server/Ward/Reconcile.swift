@@ -61,7 +61,8 @@ extension Chart {
         let isDoctor = handler.may(CareRoles.doctors)
         let chosen = try stops(among: list, values)
         let review = try await MedicineReconciliation(list).review(
-            after: chosen, decisions: isDoctor ? values : nil, for: patient.stored, handler.context)
+            after: chosen, sinceMs: visit?.json.period("period")?.startMs,
+            decisions: isDoctor ? values : nil, for: patient.stored, handler.context)
         var entries = isDoctor ? [reconciliationRecord] + review.overrides : []
         for (entry, reason) in chosen { entries += try await stop([entry], reason: reason) }
         guard !review.warnings.isEmpty else { return entries }

@@ -1,4 +1,5 @@
 import CairnKit
+import Formulary
 import Orders
 import Prescriptions
 
@@ -43,9 +44,14 @@ struct UnresolvedWork {
         let orders = list.current.filter { $0.isPrescription && !$0.isCopy }.map(\.stored.row)
         let alerts = try await OrderAlerts(of: orders, about: subjects, reader.access)
         let medicines = MedicationPage.medicinesPath(patient.id)
+        let alerted = try orders.map(\.record).filter { try alerts.hasAlert($0, for: reader) }
+        let severe = alerted.isEmpty ? [] : try await Self.severeAlerts(list, chart)
         for entry in list.current {
-            if try alerts.hasAlert(entry.stored.row.record, for: reader) {
-                add(line(entry.title, localized("Open safety alert")), medicines)
+            let own = entry.stored.row.record
+            if alerted.contains(own) {
+                let texts = severe.filter { $0.records.contains(own) }.map { translated($0.text) }
+                let what: String? = texts.isEmpty ? nil : texts.joined(separator: " ")
+                add(line(entry.title, localized("Open safety alert"), what), medicines)
             }
             if entry.isOnHold || entry.awaitsReview || !entry.isCopy && entry.reportedStop != nil {
                 let reason = entry.json["statusReason"]?.concept
@@ -59,6 +65,15 @@ struct UnresolvedWork {
             }
         }
         if !isWhole { add(localized("Some records cannot be read at the moment."), nil) }
+    }
+
+    /// As the caller's own check words them.
+    private static func severeAlerts(_ list: MedicationList, _ chart: Chart) async throws
+        -> [SafetyAlert]
+    {
+        let report = try await SafetyHandler(chart.handler.context).safetyCheck(
+            together: Set(list.current.map(\.stored.row.record)), for: chart.patient.stored)
+        return report.alerts.filter { $0.severity == .severe }
     }
 
     private mutating func add(_ text: String, _ path: String?) { items.append((text, path)) }

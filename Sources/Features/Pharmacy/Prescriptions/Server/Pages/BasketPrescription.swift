@@ -245,6 +245,7 @@ package struct BasketPrescription {
     private var warnings: [String] {
         let plan = draft.plan
         var warnings = [draft.former?.stop, draft.former?.hold].compactMap(\.self)
+        warnings += draft.former?.others ?? []
         let isOfSupply = plan.statedSupplyDays != nil
         let supplies = UInt64(isOfSupply ? 1 : plan.repeats + 1)
         if let needed = draft.needed, needed.thousandths != draft.quantity.thousandths * supplies {

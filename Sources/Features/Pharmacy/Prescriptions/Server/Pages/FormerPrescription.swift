@@ -12,6 +12,8 @@ struct FormerPrescription {
     let hasSuccessor: Bool
     /// Who stopped it and why, in a sentence; `nil` if nobody did.
     let stop: String?
+    /// Sentences on the other entries of its treatment, which a change leaves as they are.
+    let others: [String]
 
     var order: MedicationOrder { source.order }
     var row: VersionRow { source.found.row }
@@ -124,10 +126,12 @@ extension PrescriptionHandler {
             $0.stored.row.record == row.record && $0.stored.row.version == row.version
         }
         let entry = try listed ?? MedicationEntry(source.stored, nowMs: nowMs)
+        let others = try Treatments(services).notices(
+            beside: [entry], among: changed == nil ? [] : list.current)
         return FormerPrescription(
             source: source, concept: try await issuer.concept(of: source), isChange: changed != nil,
             entry: entry, hasSuccessor: list.successor(of: row) != nil,
-            stop: await stopSentence(entry, source))
+            stop: await stopSentence(entry, source), others: others)
     }
 
     private var nowMs: Int64 { Int64(clamping: ledger.nowMs) }

@@ -68,12 +68,51 @@ package struct MedicineReconciliation {
         return stops
     }
 
+    /// The stops that had a reason other than a successor.
+    private static func earlierStops(in list: MedicationList, sinceMs: Int64) -> [Stop] {
+        list.past.compactMap { entry -> Stop? in
+            guard entry.stored.row.lastUpdatedMs >= sinceMs,
+                let reason = entry.json["statusReason"]?.concept, reason != "Renewed",
+                !reason.hasPrefix("Changed: ")
+            else { return nil }
+            return (entry: entry, reason: reason)
+        }
+    }
+
+    /// A sentence wherever an entry continues and another of its treatment says otherwise.
+    private static func disagreements(
+        among kept: [MedicationEntry], _ stops: [Stop], _ treatments: Treatments
+    ) throws -> [String] {
+        let keptNames = try kept.map { try treatments.treatment(of: $0) }
+        let stoppedNames = try stops.map { try treatments.treatment(of: $0.entry) }
+        var sentences = [String]()
+        for (place, entry) in kept.enumerated() {
+            let one = entry.titleAndDetail
+            for (other, names) in zip(kept.prefix(place), keptNames) where names == keptNames[place]
+            {
+                if entry.isOnHold == other.isOnHold, try treatments.agree(entry, other) { continue }
+                let two = other.titleAndDetail
+                sentences.append(
+                    localized("Two entries for one medicine differ, and both stay: \(one); \(two)"))
+            }
+            for (stop, names) in zip(stops, stoppedNames) where names == keptNames[place] {
+                sentences.append(
+                    localized(
+                        "\(one) continues, although another entry for it is stopped: \(stop.reason)"
+                    ))
+            }
+        }
+        return sentences
+    }
+
     /// Checks what remains after some stops.
     ///
-    /// - Parameter decisions: a doctor's form; `nil` for somebody who only reads the alerts.
+    /// - Parameters:
+    ///   - sinceMs: the start of the visit, whose earlier stops count too.
+    ///   - decisions: a doctor's form; `nil` for somebody who only reads the alerts.
     /// - Throws: `FormError` if a doctor continues against a severe alert without a reason.
     package func review(
-        after stops: [Stop], decisions: FormValues?, for patient: StoredVersion,
+        after stops: [Stop], sinceMs: Int64?, decisions: FormValues?, for patient: StoredVersion,
         _ context: RouteContext
     ) async throws -> Review {
         let stopped = Set(stops.map(\.entry.stored.row))
@@ -86,9 +125,18 @@ package struct MedicineReconciliation {
             let entry = kept.first { $0.stored.row.record == alert.records.first }
             return (entry.map { "\($0.title): " } ?? "") + translated(alert.text)
         }
+        let list = try await MedicationList(
+            of: patient.row.record, in: handler.reader, withPast: true)
+        let questions = try Self.disagreements(
+            among: kept, stops + Self.earlierStops(in: list, sinceMs: sinceMs ?? .max),
+            Treatments(handler.services))
         var review = Review()
         review.warnings = report.alerts.map(words) + (decisions == nil ? [] : report.notChecked)
-        review.section = { $0.safetyReport(report, words: words) }
+        review.warnings += questions
+        review.section = { html in
+            for question in questions { html.paragraph(question, style: "alert") }
+            html.safetyReport(report, words: words)
+        }
         guard let decisions else { return review }
         let severe = report.alerts.filter { $0.severity == .severe }
         if let fatal = severe.first(where: \.isFatal) { throw FormError(nil, words(fatal)) }
