@@ -26,12 +26,13 @@ package enum CareFeature: EndpointProvider, NodeFeature, NoticeKindProvider, Sto
         context.services.add(try ErasedInvoices(context), as: (any ErasureParticipant).self)
         context.services.add(
             CashBookRule(index: context.records.index), as: (any WriteRuleSource).self)
-        context.services.add(CareService(context), as: (any RecordNoticeSource).self)
+        let service = CareService(context)
+        context.services.add(service, as: (any RecordNoticeSource).self)
         _ = Worklist(UnbilledVisits(records: context.records), context)
         _ = Worklist(CurrentInvoices(records: context.records), context)
         _ = Worklist(ActiveBeds(records: context.records), context)
         context.services.add(
-            DueDoses(context), as: (any BackgroundWorker).self, (any RecordNoticeSource).self)
+            service.doses, as: (any BackgroundWorker).self, (any RecordNoticeSource).self)
     }
 
     package static let endpoints: [Endpoint] = [

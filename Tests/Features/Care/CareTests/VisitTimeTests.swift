@@ -150,7 +150,8 @@ private struct VisitDesk {
             try await doctor.save(path, values.merging(more) { $1 })
         }
         let (path, values) = consultation(visit)
-        let typed = values.merging(more) { $1 }
+        var typed = values.merging(more) { $1 }
+        typed["form-key"] = "\(Identifier.random())"
         let review = try await doctor.post(path, form: typed)
         try await doctor.save(path, review.passingOn(typed))
     }

@@ -179,17 +179,18 @@ import Testing
                 == "Preferred")
     }
 
+    private func order(_ id: String, _ dose: String, _ quantity: Int?) -> String {
+        """
+        {"resourceType":"MedicationRequest","id":"\(id)","status":"active","intent":"order",
+        "subject":{"reference":"Patient/41"},"dosageInstruction":[{"text":"\(dose)"}],
+        "medicationCodeableConcept":{"text":"Methotrexate 2.5 mg tablet"}
+        \(quantity.map { #","dispenseRequest":{"quantity":{"value":\#($0)}}"# } ?? "")}
+        """
+    }
+
     @Test func aChangedDoseIsRefusedOrWaitsEverywhere() async throws {
         try await PrescriptionStage.with([]) { stage in
             let doctor = stage.doctor
-            func order(_ id: String, _ dose: String, _ quantity: Int?) -> String {
-                """
-                {"resourceType":"MedicationRequest","id":"\(id)","status":"active","intent":"order",
-                "subject":{"reference":"Patient/41"},"dosageInstruction":[{"text":"\(dose)"}],
-                "medicationCodeableConcept":{"text":"Methotrexate 2.5 mg tablet"}
-                \(quantity.map { #","dispenseRequest":{"quantity":{"value":\#($0)}}"# } ?? "")}
-                """
-            }
             func write(_ id: String, _ dose: String, _ quantity: Int?) async throws {
                 try #require(
                     await doctor.put(

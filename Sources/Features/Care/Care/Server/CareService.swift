@@ -1,4 +1,5 @@
 import CairnKit
+import Prescriptions
 
 extension Notice.Kind {
     /// The `about` of each is the `Patient/id` of the appointment's patient.
@@ -22,10 +23,12 @@ final class CareService: RecordNoticeSource {
     let turns = KeyedMutex()
     let drafts: PatientRecordStore<ConsultationDraft>
     let recalls: KeptRecalls
+    let doses: DueDoses
 
     init(_ context: NodeContext) {
         drafts = PatientRecordStore(context)
         recalls = KeptRecalls(context.records.index)
+        doses = DueDoses(context)
     }
 
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {

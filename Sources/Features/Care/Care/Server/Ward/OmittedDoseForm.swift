@@ -59,7 +59,7 @@ extension Chart {
         let open = RecordReader.openVisitStates.joined(separator: ",")
         var stays = try await care.ownRecords("Encounter", of: patient, [("status", open)])
         let subjects = try care.reader.combined(patient.stored.row.record).subjects
-        for id in try await care.services[DueDoses.self].visitsWithOmissions(of: subjects) {
+        for id in try await care.service.doses.visitsWithOmissions(of: subjects) {
             stays += try await care.ownRecords(
                 "Encounter", of: patient, [("_id", searchLiteral(id)), ("status", "finished")])
         }

@@ -26,7 +26,7 @@ struct WardRound: CareHandler {
 
     /// The lines of all inpatients, and what they leave out. Only the named patients are audited.
     private func allJobs() async throws -> (jobs: [Job], gaps: [String]) {
-        let charts = try await services[DueDoses.self].charts()
+        let charts = try await care.service.doses.charts()
         var jobs = [Job]()
         var gaps = [String]()
         for (bed, stay) in try await WardPages(care: care).stays() {

@@ -228,17 +228,24 @@ extension OperationHandler {
             rows[index] =
                 conflicts.joined() + rows[index].filter { !conflicts.joined().contains($0) }
         }
-        // Receivers act on the codes, so an incomplete list must not claim "none known".
         denials.formUnion(allergies.denials)
-        for (index, section) in sections.enumerated()
+        remove(denials, from: &rows, for: reader, hasGaps: hasGaps, isExcerpt: only != nil)
+        let listed = sections.indices.map { rows[$0] + latest[$0].latest(1) }
+        return (listed, conflicts, prohibitions, dosages)
+    }
+
+    /// Receivers act on the codes, so an incomplete list must not claim "none known".
+    private static func remove(
+        _ denials: Set<VersionRow>, from rows: inout [[VersionRow]], for reader: RecordReader,
+        hasGaps: Bool, isExcerpt: Bool
+    ) {
+        for (index, section) in SummarySection.all.enumerated()
         where hasGaps || section.isLimited(for: reader)
             || section.types.contains(where: reader.rolesHide)
         {
             if rows[index].allSatisfy(denials.contains) { rows[index] = [] }
-            if only != nil { rows[index].removeAll(where: denials.contains) }
+            if isExcerpt { rows[index].removeAll(where: denials.contains) }
         }
-        let listed = sections.indices.map { rows[$0] + latest[$0].latest(1) }
-        return (listed, conflicts, prohibitions, dosages)
     }
 }
 
