@@ -8,7 +8,10 @@ package enum DosageText {
     package static func words(of resource: JSONView) -> String? {
         let steps = steps(of: resource)
         return inEnglish {
-            joined(steps.map { dated(words(step: $0), steps.count > 1 ? $0 : nil) }, " / ")
+            let parts = steps.map {
+                dated(words(step: $0, isShown: false), steps.count > 1 ? $0 : nil)
+            }
+            return joined(parts, " / ")
         }
     }
 
@@ -28,7 +31,7 @@ package enum DosageText {
         var text: String?
         var former: Int?
         for step in ordered(steps) {
-            let own = disagreement(in: step) ?? words(step: step)
+            let own = disagreement(in: step) ?? words(step: step, isShown: true)
             guard let part = dated(own, hasDates ? step : nil) else { continue }
             let sequence = step["sequence"]?.integer
             if let before = text, let former, let sequence, former != sequence {
@@ -45,7 +48,7 @@ package enum DosageText {
     private static func disagreement(in step: JSONView) -> String? {
         guard let text = step["text"]?.filled, let dose = DoseAmount(codedIn: step),
             let place = dose.contradiction(in: DoseAmount.words(of: text)), place <= 1,
-            let codes = coded(step)
+            let codes = coded(step, isShown: true)
         else { return nil }
         return localized("\(text) (the coded dosage differs: \(codes))")
     }
@@ -81,19 +84,19 @@ package enum DosageText {
         resource.items("dosageInstruction") + resource.items("dosage")
     }
 
-    private static func words(step: JSONView) -> String? {
+    private static func words(step: JSONView, isShown: Bool) -> String? {
         var text = step["text"]?.filled
         // The text may say more than the coded parts, so it stays beside their translation.
         if Language.current != .english, isWrittenOut(step), step["doseAndRate"] != nil,
             frequency(step["timing"]?["repeat"]) != nil
         {
-            text = joined([coded(step), text.map { "(\($0))" }], " ")
+            text = joined([coded(step, isShown: isShown), text.map { "(\($0))" }], " ")
         }
         let notes =
             step.items("additionalInstruction").map(\.concept)
             + [step["patientInstruction"]?.filled]
         return joined(
-            [isWrittenOut(step) ? nil : coded(step), text]
+            [isWrittenOut(step) ? nil : coded(step, isShown: isShown), text]
                 + notes.filter { $0?.split(separator: " ") != text?.split(separator: " ") }, "; ")
     }
 
@@ -108,7 +111,7 @@ package enum DosageText {
         }
     }
 
-    private static func coded(_ step: JSONView) -> String? {
+    private static func coded(_ step: JSONView, isShown: Bool) -> String? {
         let amounts = step["doseAndRate"]?.first
         let rule = step["timing"]?["repeat"]
         let times = ["dayOfWeek", "timeOfDay", "when"].flatMap { rule?.strings($0) ?? [] }
@@ -117,7 +120,7 @@ package enum DosageText {
             amount(amounts?.choice("rate")?.value).map { localized("at \($0)", context: "rate") },
             step["route"]?.concept.map(translatedTerm),
             step["site"]?.concept, frequency(rule) ?? step["timing"]?["code"]?.concept,
-            joined(times, ", ").map { "(\($0))" },
+            joined(isShown ? times.map { time(coded: $0) } : times, ", ").map { "(\($0))" },
             rule?["offset"]?.numberText.map { localized("offset by \(count($0, "minute"))") },
             rule?["duration"]?.numberText.map {
                 let length = count($0, name(rule?["durationUnit"]?.string))

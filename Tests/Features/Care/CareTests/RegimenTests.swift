@@ -137,6 +137,15 @@ import Testing
                 == "2 mg daily (the coded dosage differs: 5 mg once a day)")
     }
 
+    @Test func namedTimesAreInWordsOnlyOnPages() throws {
+        let step = Self.step(5, "'dayOfWeek':['mon','wed'],'timeOfDay':['19:00:00']")
+        #expect(try regimen([step]).label(atMs: ms(9)) == "5 mg (Monday, Wednesday, 19:00)")
+        let text = #"{"dosage":[{"timing":{"repeat":{"when":["MORN"]}}}]}"#
+        let order = try JSONDocument(parsing: Array(text.utf8)).root
+        #expect(DosageText.shown(order) == "(in the morning)")
+        #expect(DosageText.words(of: order) == "(MORN)")
+    }
+
     /// A phase of a random course: at some hours of some weekdays, or else every few hours.
     private struct Phase {
         let days: Int64

@@ -1,3 +1,4 @@
+import FHIR
 @testable import Formulary
 import LedgerCore
 import Localization
@@ -205,6 +206,18 @@ import Testing
                 try check().report(medicine: .init(text: row[0], dose: row[1])), row, withDose: true
             )
         }
+    }
+
+    @Test func theSeparatorOfCodedStepsIsNotUnreadText() throws {
+        let steps = [40, 20, 10].enumerated().map { place, mg in
+            #"{"sequence":\#(place + 1),"text":"\#(mg) mg once a day for 3 days"}"#
+        }
+        let order =
+            #"{"medicationCodeableConcept":{"text":"prednisolone"},"#
+            + #""dosageInstruction":[\#(steps.joined(separator: ","))]}"#
+        let medicine = ProposedMedicine(resource: try JSONDocument(parsing: Array(order.utf8)).root)
+        let gaps = try check().report(medicine: medicine).notChecked.joined()
+        #expect(!gaps.contains("could not be read") && gaps.contains("several steps apply"))
     }
 
     @Test func ordersOfOneIngredientAddUp() throws {

@@ -6,6 +6,8 @@ package struct ProposedMedicine: Sendable {
     let text: String
     private(set) var codings: [(system: String, code: String)]
     private(set) var dose: String?
+    /// Whether its record has several dosages, which `dose` may separate with slashes.
+    private(set) var hasSteps = false
     /// Of one supply.
     private(set) var quantity: (value: Double, unit: String)?
     /// When it began; `nil` if its record does not say.
@@ -43,6 +45,7 @@ package struct ProposedMedicine: Sendable {
         names += [reference?.display].compactMap(\.self)
         names += medicine.items("ingredient").compactMap { $0.reference("itemReference")?.display }
         self.init(text: names.first ?? "", dose: Self.directions(of: resource))
+        hasSteps = resource.items("dosageInstruction").count + resource.items("dosage").count > 1
         startMs = MedicationCourse(resource).startMs
         isFromHome = resource.resourceType == "MedicationStatement"
         codings = all.compactMap { coding in coding.code.map { (coding.system ?? "", $0) } }

@@ -46,7 +46,12 @@ extension SafetyCheck {
                 return compare(Directions(tokens), medicine, product, taken, &report, by: rules)
             }
         }
-        let unread = directions.parts.flatMap(\.unread)
+        var unread = directions.parts.flatMap(\.unread)
+        if medicine.hasSteps, unread.contains("/") {
+            // Such steps are read as one, so their amounts are not added up.
+            unread.removeAll { $0 == "/" }
+            report.skip("The total dose on a day when several steps apply.")
+        }
         if !unread.isEmpty {
             report.skip(
                 "Part of the dose could not be read: \(unread.joined(separator: " ").quoted).")

@@ -74,7 +74,7 @@ private struct CheckedLine {
 
     /// What the nurse must confirm before a dose at this time.
     func warnings(atMs ms: Int64, dose typed: String, _ round: PatientRound) -> [String] {
-        var warnings = order.caveat.map { [localized("it is \(translated($0))")] } ?? []
+        var warnings = order.caveat.map { [translated($0)] } ?? []
         warnings += item.cautions
         switch item.compare(typed, atMs: ms) {
         case .matches: break
