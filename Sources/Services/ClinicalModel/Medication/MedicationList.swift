@@ -18,6 +18,11 @@ package struct MedicationEntry: Sendable {
     /// Known only for this member's own prescriptions.
     package fileprivate(set) var wait: PrescriptionWait?
 
+    /// Its own doses that were given, and the time of the last if no more are to come. Only a list
+    /// that was told of them knows.
+    fileprivate(set) var given: [Regimen.Dose] = []
+    fileprivate(set) var completedMs: Int64?
+
     /// The oldest first.
     package let dispenses: [Dispense]
     /// The moment for which its state and its directions hold.
@@ -179,6 +184,19 @@ package struct MedicationList: Sendable {
                 if let place { current[place].reportedStop = stop }
             }
         }
+    }
+
+    /// Tells a prescription of its given doses. If they are all that it has, it is past.
+    package mutating func note(_ given: [Regimen.Dose], of record: Identifier, regimen: Regimen) {
+        let completedMs = regimen.completedMs(recorded: given)
+        if let place = current.firstIndex(where: { $0.stored.row.record == record }) {
+            current[place].given = given
+            if completedMs != nil { past.insert(current.remove(at: place), at: 0) }
+        }
+        guard let place = past.firstIndex(where: { $0.stored.row.record == record }) else { return }
+        past[place].given = given
+        past[place].completedMs = completedMs
+        if completedMs != nil { past[place].state = .past("completed") }
     }
 
     private mutating func open(_ rows: [VersionRow], _ reader: RecordReader) async throws

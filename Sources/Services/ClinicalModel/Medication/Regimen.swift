@@ -159,6 +159,61 @@ package struct Regimen: Sendable {
         return localized("Now: \(now). Whole course: \(whole)")
     }
 
+    /// The time of the last dose, if its doses are counted and no more are to come.
+    func completedMs(recorded: [Dose]) -> Int64? {
+        let all = progress(after: recorded)
+        guard let lastMs = recorded.filter({ $0.isOwn && $0.wasGiven }).map(\.atMs).max(),
+            all.last?.left == 0, all.allSatisfy({ $0.left == 0 || $0.endMs <= lastMs })
+        else { return nil }
+        return lastMs
+    }
+
+    /// Whether it is for a limited time, or changes with time.
+    var isCourse: Bool {
+        endMs != nil || hasPhases
+            || plan.contains { $0.json["timing"]?["repeat"]?["boundsDuration"] != nil }
+    }
+
+    /// The directions for a letter, which is read later: a course has the dates of each step.
+    func datedDirections(recorded: [Dose]) -> String? {
+        let whole = DosageText.shown(resource)
+        guard isCourse, startMs != nil else { return whole }
+        guard hasPhases, !isOnHold, isPlaced(by: recorded) else {
+            let dates = period(from: startMs, until: isOnHold || isSingle ? nil : endMs)
+            return DosageText.joined([whole, dates], ", ")
+        }
+        var text: String?
+        var formerMs: Int64?
+        for step in progress(after: recorded) {
+            let words = DosageText.shown(steps: [step.json], hasDates: false)
+            let dates = period(from: step.startMs, until: step.endMs == .max ? nil : step.endMs)
+            let done: String? = step.left == 0 ? localized("all doses given") : nil
+            let part = DosageText.joined([words, dates, done], ", ") ?? ""
+            if let before = text, formerMs != step.startMs {
+                text = localized("\(before), then \(part)")
+            } else {
+                text = DosageText.joined([text, part], " / ")
+            }
+            formerMs = step.startMs
+        }
+        return text
+    }
+
+    /// Whole days are named alone. Other bounds have their time, since two steps share that day.
+    func period(from fromMs: Int64?, until untilMs: Int64?) -> String? {
+        func words(_ ms: Int64, isEnd: Bool) -> String {
+            let isMidnight = (ms + Self.offsetMs(at: ms, zone)) % Self.dayMs == 0
+            return isMidnight ? Local.day(isEnd ? ms - 1 : ms) : Local.minute(ms)
+        }
+        let start: String? = fromMs.map { words($0, isEnd: false) }
+        let end: String? = untilMs.map { words($0, isEnd: true) }
+        let parts: [String?] = [
+            start.map { localized("from \($0)", context: "date") },
+            end.map { localized("until \($0)") },
+        ]
+        return DosageText.joined(parts, " ")
+    }
+
     /// The directions for a pack, which outlasts the moment: all steps, and a start still to come.
     package func label(atMs: Int64) -> String? {
         // Several steps are shown with their dates anyway.

@@ -18,7 +18,7 @@ package protocol TreatmentMatching {
 package struct MedicineChanges {
     /// In the order in which they are told.
     private enum Outcome: CaseIterable {
-        case started, changed, held, continued, stopped, later
+        case started, changed, held, continued, completed, stopped, later
 
         var title: String {
             switch self {
@@ -26,6 +26,7 @@ package struct MedicineChanges {
             case .changed: localized("Medicines changed")
             case .held: localized("Medicines on hold")
             case .continued: localized("Medicines continued")
+            case .completed: localized("Medicines completed")
             case .stopped: localized("Medicines stopped")
             case .later: localized("Medicines started since")
             }
@@ -39,11 +40,16 @@ package struct MedicineChanges {
         let entry: MedicationEntry
         /// What was taken when the visit began; `nil` if it was started since.
         let before: MedicationEntry?
+        /// When somebody stopped it for a reason; `nil` also if it ran out.
+        var stoppedMs: Int64?
+
+        var goesOn: Bool { outcome != .stopped && outcome != .completed }
 
         /// The greatest leads its treatment's line: a hold, or else what lasts longest.
         var rank: (Int, Int64, Int) {
             switch outcome {
             case .stopped: (0, 0, before == nil ? 0 : 1)
+            case .completed: (0, -1, 0)
             case .held: (2, 0, 0)
             default: (1, entry.endMs ?? .max, outcome == .continued ? 0 : 1)
             }
@@ -128,20 +134,22 @@ package struct MedicineChanges {
             }
         }
         let before = ranked.compactMap(\.before)
-        let after = ranked.filter { $0.outcome != .stopped }.map(\.entry)
+        let after = ranked.filter(\.goesOn).map(\.entry)
         var outcome = lead.outcome
-        if outcome != .held, outcome != .stopped, !before.isEmpty {
+        if outcome != .held, lead.goesOn, !before.isEmpty {
             let isKept = try covers(before, after) && covers(after, before)
             outcome = isKept && !ranked.contains { $0.outcome == .changed } ? .continued : .changed
         }
         var details: [String?] = lead.line.detail.isEmpty ? [] : [lead.line.detail]
         var mentioned = Array(lead.line.sources.dropFirst())
+        var isConflict = false
         for other in ranked.dropFirst() {
+            if try conflicts(lead, with: other, outcome, treatments) { isConflict = true }
             let isPlain = other.outcome == .started || other.outcome == .continued
             if isPlain, try treatments.agree(lead.entry, other.entry) { continue }
             let text = other.line.text
             mentioned += other.line.sources
-            if other.outcome != .stopped {
+            if other.goesOn {
                 details.append(localized("Also listed: \(text)"))
             } else if outcome == .changed, other.before != nil {
                 details.append(localized("Before: \(text)"))
@@ -149,8 +157,41 @@ package struct MedicineChanges {
                 details.append(localized("Another entry has ended: \(text)"))
             }
         }
-        let line = SummaryLine(lead.line.stored, lead.line.title, details, mentioning: mentioned)
-        return (outcome, line)
+        let name = lead.line.title
+        let title =
+            isConflict ? localized("Conflicting entries, ask the prescriber: \(name)") : name
+        return (outcome, SummaryLine(lead.line.stored, title, details, mentioning: mentioned))
+    }
+
+    /// Whether another entry of a treatment that goes on says otherwise than the leading one.
+    private static func conflicts(
+        _ lead: Account, with other: Account, _ outcome: Outcome,
+        _ treatments: some TreatmentMatching
+    ) throws -> Bool {
+        guard lead.goesOn else { return false }
+        if other.goesOn {
+            guard (lead.outcome == .held) == (other.outcome == .held) else { return true }
+            return try !treatments.agree(lead.entry, other.entry)
+        }
+        guard let stoppedMs = other.stoppedMs, lead.outcome != .held else { return false }
+        let row = lead.entry.stored.row
+        let isRestarted = row.type == "MedicationRequest" && row.lastUpdatedMs > stoppedMs
+        let isReplaced = outcome == .changed && other.before != nil
+        return !isRestarted && !isReplaced
+    }
+
+    /// The caveat and the directions. A course has its dates, and says how far it has come.
+    private static func details(of entry: MedicationEntry) -> [String?] {
+        let regimen = entry.regimen
+        guard regimen.isCourse else { return [entry.detail] }
+        let directions = regimen.datedDirections(recorded: entry.given)
+        let parts: [String?] = [entry.caveat.map(translated), directions, entry.stored.gap]
+        return [DosageText.joined(parts, ", "), lastDose(of: entry)]
+    }
+
+    private static func lastDose(of entry: MedicationEntry) -> String? {
+        guard let lastMs = entry.given.map(\.atMs).max() else { return nil }
+        return localized("Last dose given: \(Local.minute(lastMs))")
     }
 
     private func tell(_ entry: MedicationEntry, after former: [MedicationEntry]) async throws
@@ -167,7 +208,8 @@ package struct MedicineChanges {
         let sinceMs = try recordedMs(first)
         guard isNamed || sinceMs <= scope.closedMs else {
             guard entry.state.isCurrent else { return nil }
-            return Account(outcome: .later, line: line([entry.detail]), entry: entry, before: nil)
+            let told = line(Self.details(of: entry))
+            return Account(outcome: .later, line: told, entry: entry, before: nil)
         }
         // A home medicine that is recorded in a visit was taken before it.
         let isNew =
@@ -175,12 +217,22 @@ package struct MedicineChanges {
             && (isNamed || sinceMs >= scope.openedMs)
         if let end = ending(of: entry), end.atMs <= scope.closedMs {
             let origin = isNew ? localized("started in this visit") : nil
+            let regimen = entry.regimen
+            let isDated = regimen.isCourse && !regimen.isSingle
+            let start: String? = isDated ? regimen.period(from: regimen.startMs, until: nil) : nil
+            if entry.completedMs != nil {
+                return Account(
+                    outcome: .completed,
+                    line: line([entry.directions, start, Self.lastDose(of: entry)]), entry: entry,
+                    before: isNew ? nil : first)
+            }
             let cause =
                 end.reason.map { localized("Reason: \($0)") } ?? entry.caveat.map(translated)
             let day = end.reason == nil ? nil : Local.day(end.atMs)
             return Account(
-                outcome: .stopped, line: line([entry.directions, origin, day, cause]), entry: entry,
-                before: isNew ? nil : first)
+                outcome: .stopped, line: line([entry.directions, start, origin, day, cause]),
+                entry: entry, before: isNew ? nil : first,
+                stoppedMs: end.reason == nil ? nil : end.atMs)
         }
         let before = isNew ? first : try await atOpening(first)
         let changes = former.reversed().compactMap { ending(of: $0)?.reason }
@@ -190,7 +242,7 @@ package struct MedicineChanges {
             before.name != entry.name
             || DosageText.shown(before.json) != DosageText.shown(entry.json)
         let isChanged = !isNew && (differs || !changes.isEmpty)
-        var details = [entry.detail]
+        var details = Self.details(of: entry)
         var reasons = [String]()
         if isChanged {
             let words = Local.joined([before.title, before.directions].compactMap(\.self))
@@ -210,6 +262,7 @@ package struct MedicineChanges {
     private func ending(of entry: MedicationEntry) -> Ending? {
         let nowMs = Int64(clamping: scope.reader.records.clock())
         if let reason = stopping[entry.stored.row.record] { return (nowMs, reason) }
+        if let completedMs = entry.completedMs { return (completedMs, nil) }
         let writtenMs = entry.stored.sidecar.lastUpdatedMs
         if entry.stored.sidecar.origin != nil,
             let report = reports[entry.stored.row.reference]?.json ?? entry.reportedStop

@@ -12,7 +12,7 @@ package import SearchIndex
 package struct VisitScope {
     package let isStay: Bool
     /// A medicine that was changed from `openedMs` to `closedMs` was changed in the visit.
-    let openedMs, closedMs: Int64
+    package let openedMs, closedMs: Int64
     let reader: RecordReader
     private let id: String
     private let subjects: [Identifier]
@@ -95,6 +95,23 @@ package struct VisitScope {
         let all: [IndexClause] = [.subject(anyOf: subjects), .anyOf(links)]
         return try reader.find(type, all + clauses, limit: .max)
             .sorted { $0.data.dataMs < $1.data.dataMs }.reversed()
+    }
+
+    /// Whether this member's policy keeps a medicine of a stay from the reader. What the patient's
+    /// own rules hide does not count, so that it leaves no trace.
+    package func hidesMedicines() throws -> Bool {
+        guard isStay, !subjects.isEmpty, let wider = reader.beyondRestrictions else { return false }
+        let since = DateMatch(.greaterOrEqual, lowMs: openedMs, highMs: openedMs)
+        let own: [IndexClause] = [.subject(anyOf: subjects), CopyMark.absent]
+        let current: [IndexClause] = [.status(["active", "on-hold"])]
+        let ended: [IndexClause] = [
+            .status(["stopped", "completed"]), .lastUpdated(anyOf: [since]),
+        ]
+        for type in MedicationList.types {
+            let found = try [current, ended].flatMap { try wider.find(type, own + $0, limit: .max) }
+            if try found.contains(where: { try !reader.mayRead($0) }) { return true }
+        }
+        return false
     }
 
     /// Opens and audits records. It fails if one cannot be read, since the rest would pass for all.

@@ -1,4 +1,6 @@
 import CairnKit
+import ClientKit
+import Contracts
 import Testing
 
 @testable import NodeTestSupport
@@ -55,6 +57,9 @@ import Testing
             try await aTreatmentHasOneLine(Stay("twice", clinic))
             try await aNurseDecidesNothing(Stay("nursed", clinic))
             try await aDeathIsRecorded(Stay("died", clinic))
+            try await coursesAreDatedOrCompleted(Stay("course", clinic))
+            try await aStopThatIsOverruledIsFlagged(Stay("overruled", clinic))
+            try await aRestrictedMedicineIsSaidToBeWithheld(Stay("restricted", clinic))
         }
     }
 
@@ -193,10 +198,84 @@ import Testing
         let lines = letter.split(separator: "\n")
         let outcomes = ["Apixaban": "continued", "Amlodipine": "changed", "Atenolol": "on hold"]
         for (name, outcome) in outcomes {
-            #expect(letter.contains("Medicines \(outcome)\n- \(name)"), "\(letter)")
+            let flag = name == "Atenolol" ? Self.conflict : ""
+            #expect(letter.contains("Medicines \(outcome)\n- \(flag)\(name)"), "\(letter)")
             #expect(lines.filter { $0.contains(name) }.count == 1, "\(letter)")
         }
         #expect(try await doctor.get(page).text.contains("<h3>Medicines changed</h3>"))
+    }
+
+    private static let conflict = "Conflicting entries, ask the prescriber: "
+
+    private func aStopThatIsOverruledIsFlagged(_ stay: Stay) async throws {
+        var form = ["outcome": "home", "time": moment(), "override": "Known and monitored"]
+        for (name, dose) in [("Bisoprolol", "5 mg"), ("Ramipril", "2.5 mg")] {
+            try await stay.takes(name, #","dosage":[{"text":"5 mg once daily"}]"#)
+            let dosage = #","dosageInstruction":[{"text":"\#(dose) once daily"}]"#
+            try await stay.order("ward\(name)", name, "active", stay.encounter + dosage)
+            form["MedicationStatement-\(name).decision"] = "continue"
+            form["MedicationRequest-ward\(name).decision"] = "continue"
+        }
+        form["MedicationRequest-wardBisoprolol.decision"] = "stop"
+        form["MedicationRequest-wardBisoprolol.reason"] = "Heart block"
+        try await stay.clinic.doctor.confirm(stay.path, form, "is stopped: Heart block")
+        let letter = try await stay.letter()
+        for name in ["Bisoprolol", "Ramipril"] {
+            #expect(letter.contains("\n- \(Self.conflict)\(name)"), "\(letter)")
+        }
+    }
+
+    private func coursesAreDatedOrCompleted(_ stay: Stay) async throws {
+        func step(_ number: Int, _ dose: Int, _ length: String) -> String {
+            #"{"sequence":\#(number),"doseAndRate":[{"doseQuantity":{"value":\#(dose),"#
+                + #""unit":"mg"}}],"timing":{"repeat":{"frequency":1,"period":1,"#
+                + #""periodUnit":"d",\#(length)}}}"#
+        }
+        let days = #""boundsDuration":{"value":3,"unit":"d"}"#
+        let courses = [
+            "Gentamicin": step(1, 240, #""count":1"#), "Doxycycline": step(1, 100, days),
+            "Prednisolone": step(1, 40, days) + "," + step(2, 30, days),
+        ]
+        let start = #","authoredOn":"\#(moment(inMinutes: -30))""#
+        for (name, steps) in courses {
+            let dosage = #","dosageInstruction":[\#(steps)]"#
+            try await stay.order(name, name, "active", stay.encounter + start + dosage)
+            try await stay.put(
+                "MedicationAdministration", name,
+                #","status":"completed","medicationCodeableConcept":{"text":"\#(name)"},"#
+                    + #""request":{"reference":"MedicationRequest/\#(name)"},"#
+                    + #""effectiveDateTime":"\#(moment(inMinutes: -20))""#)
+        }
+        let form = [
+            "outcome": "home", "time": moment(), "override": "Known and monitored",
+            "MedicationRequest-Doxycycline.decision": "continue",
+            "MedicationRequest-Prednisolone.decision": "continue",
+        ]
+        try await stay.clinic.doctor.confirm(stay.path, form, "Not checked")
+        let letter = try await stay.letter()
+        #expect(letter.contains("Medicines completed\n- Gentamicin"), "\(letter)")
+        for (name, ends) in [("Gentamicin", 0), ("Doxycycline", 1), ("Prednisolone", 2)] {
+            let line = try #require(letter.split(separator: "\n").first { $0.contains(name) })
+            #expect(line.ranges(of: " until ").count == ends, "\(letter)")
+            #expect(line.contains("Last dose given: ") && !line.contains("Now:"), "\(letter)")
+        }
+    }
+
+    /// It changes the member's policy, so it comes last.
+    private func aRestrictedMedicineIsSaidToBeWithheld(_ stay: Stay) async throws {
+        let doctor = stay.clinic.doctor
+        let label = Self.labelled.replacing("PSY", with: "HIV")
+        try await stay.order("hidden", "Dolutegravir", "active", label)
+        var policy = WireAccessPolicy()
+        policy.restricted = Sensitivity.hiv.bit
+        let officer = try await stay.clinic.site.enrol(.privacyOfficer)
+        _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
+        let form = ["outcome": "home", "time": moment()]
+        try await doctor.confirm(stay.path, form, "Not in the letter: medicines that you may not")
+        let summary = try await doctor.get("/care/visits/\(stay.id)/summary").text
+        for text in [try await stay.letter(), summary] {
+            #expect(text.contains("Some are withheld") && !text.contains("Dolutegravir"), "\(text)")
+        }
     }
 
     private static let labelled =

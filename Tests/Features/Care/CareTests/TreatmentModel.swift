@@ -113,6 +113,12 @@ struct TreatmentModel {
             ? ["Medicines changed", "Medicines continued"] : ["Medicines continued"]
     }
 
+    /// Whether its last dose may have been given.
+    var mayBeCompleted: Bool {
+        if case .longTerm = plan { return false }
+        return plan == .stat || day + 1 == endDay
+    }
+
     // MARK: What happens
 
     /// What somebody might try now.

@@ -108,6 +108,9 @@ extension TreatmentPlay {
             let isShown = medicine.model.omitted.lowerBound == 0 || medicine.isNamed(in: unresolved)
             try require(isShown, "unresolved: \(unresolved.withoutTags)")
             guard medicine.model.isCurrent, let order = medicine.orders.last else { continue }
+            // A course whose doses were all given needs no decision.
+            let isAsked = form.unticked.contains { $0.name.contains("-\(order).decision") }
+            if !isAsked, medicine.model.mayBeCompleted { continue }
             let stops = Int.random(in: 0..<4, using: &random) == 0
             form["MedicationRequest-\(order).decision"] = stops ? "stop" : "continue"
             guard stops else { continue }
@@ -138,7 +141,9 @@ extension TreatmentPlay {
         for medicine in medicines where medicine.model.plan != .stat {
             let model = medicine.model
             let own = entries.filter { medicine.isNamed(in: $0.text) }
-            let goingOn = own.filter { $0.heading != "Medicines stopped" }
+            let over = ["Medicines stopped", "Medicines completed"]
+            let goingOn = own.filter { !over.contains($0.heading) }
+            if model.mayBeCompleted, goingOn.isEmpty, !own.isEmpty { continue }
             let shown = "\(medicine.names[0]) belongs under \(model.headings): \(letter)"
             try require(own.isEmpty != model.wasPrescribed, shown)
             try require(goingOn.count == (model.isCurrent ? 1 : 0), shown)

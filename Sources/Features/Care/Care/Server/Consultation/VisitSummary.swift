@@ -1,6 +1,7 @@
 import CairnKit
 import Formulary
 import Orders
+import Prescriptions
 
 /// What a visit's summary and a discharge letter say, as far as the caller may read.
 struct VisitSummary {
@@ -11,6 +12,7 @@ struct VisitSummary {
     private(set) var sections: [SummarySection]
     /// Why there may be more, as sentences.
     let gaps: [String]
+    private let hidesMedicines: Bool
     private let care: CareReader
 
     /// - Parameter stopping: the reasons for the stops that are about to be saved, by record.
@@ -20,7 +22,8 @@ struct VisitSummary {
     ) async throws {
         let record = patient.stored.row.record
         let scope = try await VisitScope(visit.stored, of: record, care.reader)
-        let list = try await MedicationList(of: record, in: care.reader, withPast: true)
+        let list = try await MedicationList.withDoses(
+            of: record, in: care.reader, sinceMs: scope.openedMs)
         let history = PatientHistory(of: record, care.reader)
         let allergies = try await history.allergies()
         let problems = scope.isStay ? try await history.problems() : nil
@@ -51,8 +54,10 @@ struct VisitSummary {
             SummarySection(
                 localized("Allergies"), warnings, notes: warnings.isEmpty ? unknown : []),
         ]
-        if list.current.isEmpty {
-            sections.append(SummarySection(localized("Current medicines"), [], notes: unknown))
+        let hidesMedicines = try scope.hidesMedicines()
+        if list.current.isEmpty || hidesMedicines {
+            let why = hidesMedicines ? [localized("Some are withheld. Ask the patient.")] : unknown
+            sections.append(SummarySection(localized("Current medicines"), [], notes: why))
         }
         sections += try await MedicineChanges(list, in: scope, stopping: stopping)
             .sections(Treatments(care.services))
@@ -63,6 +68,7 @@ struct VisitSummary {
         sections.append(SummarySection(localized("Procedures"), try await lines("Procedure")))
         let unread = list.unread + allergies.unread + (problems?.unread ?? [])
         gaps = try await Essentials.gaps(about: record, unread: unread, care)
+        self.hidesMedicines = hidesMedicines
         self.scope = scope
         self.sections = sections
         self.care = care
@@ -97,7 +103,8 @@ struct VisitSummary {
     /// - Returns: each line that was removed, with the cause.
     mutating func withhold(allowing allowed: Set<String>?, keepsOwn: Bool) async throws -> [String]
     {
-        var withheld = [String]()
+        var withheld: [String] =
+            hidesMedicines ? [localized("medicines that you may not read")] : []
         for (place, section) in sections.enumerated() {
             var kept = [SummaryLine]()
             for line in section.lines {

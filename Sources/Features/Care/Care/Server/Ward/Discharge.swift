@@ -32,7 +32,8 @@ struct DischargePage: CareHandler {
             throw StatusChange.notOpen
         }
         let chart = try await Chart(care, patient: patient, in: stay)
-        let list = try await MedicationList(of: chart.patient.stored.row.record, in: reader)
+        let list = try await MedicationList.withDoses(
+            of: chart.patient.stored.row.record, in: reader)
         let unresolved = try await UnresolvedWork(of: stay, list, chart)
         let fields = [
             Field("outcome", localized("Outcome"), .radio(Self.outcomes), isRequired: true),

@@ -13,11 +13,12 @@ extension EntryForm {
         roles: CareRoles.clinicians, returnsToMedicines: true,
         fields: { chart in
             try await chart.reconciliationFields(
-                MedicationList(of: chart.patient.stored.row.record, in: chart.handler.reader))
+                MedicationList.withDoses(
+                    of: chart.patient.stored.row.record, in: chart.handler.reader))
         },
         entries: { chart, values in
             let care = chart.handler
-            let list = try await MedicationList(
+            let list = try await MedicationList.withDoses(
                 of: chart.patient.stored.row.record, in: care.reader)
             guard list.unread.isEmpty else { throw CareReader.unreadable }
             try await care.requireSeen(list.current.map(\.stored.row), values)

@@ -105,6 +105,40 @@ extension JSONView {
     var statedStartMs: Int64? { clinicalDate?.start.flatMap(FHIRTime.range)?.lowMs }
 }
 
+extension MedicationList {
+    /// A list that knows the doses of this member's courses, so that a completed one is past.
+    ///
+    /// - Parameter sinceMs: with this, it has the past, and the doses of what has run out since.
+    package static func withDoses(
+        of patient: Identifier, in reader: RecordReader, sinceMs: Int64? = nil
+    ) async throws -> MedicationList {
+        var list = try await MedicationList(of: patient, in: reader, withPast: sinceMs != nil)
+        let firstMs: Int64 = sinceMs ?? .max
+        let ended = list.past.filter { ($0.endMs ?? .min) >= firstMs }
+        let subjects = try reader.combined(patient).subjects
+        for entry in list.current + ended {
+            let row = entry.stored.row
+            guard row.type == "MedicationRequest", entry.stored.sidecar.origin == nil,
+                entry.json["status"]?.string == "active", entry.state != .prohibited
+            else { continue }
+            let regimen = entry.wardRegimen()
+            guard regimen.endMs != nil || regimen.hasPhases || regimen.isSingle else { continue }
+            let request = ReferenceMatch(type: row.type, id: row.fhirID)
+            let clauses: [IndexClause] = [
+                .subject(anyOf: subjects), .status(["completed"]),
+                .reference(parameter: "request", anyOf: [request]),
+            ]
+            let found = try reader.find(RecordedDose.type, clauses, limit: .max)
+            let opened = try await reader.opened(all: found)
+            let given = try opened.map { dose -> Regimen.Dose in
+                Regimen.Dose(atMs: try dose.parsed().statedStartMs ?? dose.row.lastUpdatedMs)
+            }
+            list.note(given, of: row.record, regimen: regimen)
+        }
+        return list
+    }
+}
+
 extension MedicationEntry {
     /// Its regimen, with what the formulary reads in its directions.
     func wardRegimen(in zone: Local.Zone? = Local.zone) -> Regimen {
