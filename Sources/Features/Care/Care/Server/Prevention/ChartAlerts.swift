@@ -1,4 +1,5 @@
 import CairnKit
+import Formulary
 import Orders
 
 /// What a clinician must see first on a chart: urgent vital signs, faltering growth and overdue

@@ -1,4 +1,5 @@
 import CairnKit
+import Formulary
 
 /// One patient's recorded doses, compared with the site's schedule.
 struct VaccinationCard {

@@ -1,4 +1,5 @@
 import CairnKit
+import Formulary
 
 /// The site's vaccines, their courses and its own products: one PlanDefinition with an action for
 /// each. A product's action has one below it for each part.

@@ -2,13 +2,20 @@ import CairnKit
 
 /// When a vaccine's doses are due and when they count, such as "6 weeks from 6 weeks, 10 weeks gap
 /// 4 weeks, booster 12-23 months, until 5 years". Days are `CivilDate.dayNumber`.
-struct VaccineCourse {
+package struct VaccineCourse: Sendable {
     /// An age or an interval. Months are those of the calendar.
-    struct Span {
-        var days = 0
-        var months = 0
+    package struct Span: Sendable {
+        let days: Int
+        let months: Int
 
-        func after(_ day: Int) -> Int {
+        /// The months are counted first, then the days.
+        package init(days: Int = 0, months: Int = 0) {
+            self.days = days
+            self.months = months
+        }
+
+        /// The day that lies this long after another.
+        package func after(_ day: Int) -> Int {
             let start = CivilDate(dayNumber: day)
             let total = start.year * 12 + start.month - 1 + months
             let year = total / 12
@@ -21,8 +28,8 @@ struct VaccineCourse {
     }
 
     /// One dose of the course.
-    struct Step {
-        let isBooster: Bool
+    package struct Step: Sendable {
+        package let isBooster: Bool
         let due: Span
         /// The first age beyond a range such as "12-23 months".
         let end: Span?
@@ -32,7 +39,7 @@ struct VaccineCourse {
     }
 
     /// What a dose is worth.
-    enum Verdict: Equatable {
+    package enum Verdict: Equatable, Sendable {
         case counts, extra, boosterOnly
         /// With the first day on which it would count.
         case tooYoung(Int)
@@ -40,12 +47,12 @@ struct VaccineCourse {
     }
 
     /// The state of one patient's course.
-    struct Progress {
+    package struct Progress: Sendable {
         /// One for each dose given.
-        var verdicts: [Verdict] = []
-        var count = 0
+        package var verdicts: [Verdict] = []
+        package var count = 0
         /// `nil` once the course is complete.
-        var next: (due: Int, overdue: Int)?
+        package var next: (due: Int, overdue: Int)?
     }
 
     /// Without stated minimums, a dose counts from two weeks before its age and 24 days after the
@@ -57,12 +64,13 @@ struct VaccineCourse {
     /// From this age, Td takes the place of DTP.
     private static let schoolAge = Span(months: 7 * 12)
 
-    private(set) var steps: [Step] = []
+    package private(set) var steps: [Step] = []
     /// After this age, no dose is due.
-    private(set) var until: Span?
-    private(set) var isForGirls = false
+    package private(set) var until: Span?
+    package private(set) var isForGirls = false
 
-    init?(_ text: String) {
+    /// `nil` if the text cannot be read, or its ages do not rise.
+    package init?(_ text: String) {
         for part in text.lowercased().replacing("birth", with: "0 days").split(separator: ",") {
             var words = Words(part)
             if words.take("girls") {
@@ -83,10 +91,12 @@ struct VaccineCourse {
     }
 
     private var lastDue: Int { steps.last?.due.length ?? -1 }
-    var hasBoosters: Bool { steps.last?.isBooster == true }
+    package var hasBoosters: Bool { steps.last?.isBooster == true }
 
+    /// What each dose is worth, and when the next is due.
+    ///
     /// - Parameter doses: the earliest first.
-    func progress(_ doses: [(day: Int, isBoosterOnly: Bool)], born: Int) -> Progress {
+    package func progress(_ doses: [(day: Int, isBoosterOnly: Bool)], born: Int) -> Progress {
         var progress = Progress()
         var lastCounted: Int?
         var lastGiven: Int?
