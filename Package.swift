@@ -205,7 +205,7 @@ let features = [
             "Directory", "Formulary", "Insurance", "Orders", "PatientIdentity", "Portal",
             "Prescriptions", "Sharing", "Terminology",
         ],
-        [.assets, .tests], testsUse: ["Corrections", "PatientHome"]),
+        [.assets, .tests], testsUse: ["Corrections", "Governance", "PatientHome"]),
     Feature(
         .care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"],
         settings: unoptimised),

@@ -5,6 +5,7 @@ import Corrections
 import EPCIS
 import FHIROperations
 import Formulary
+import Governance
 import Inbox
 import Insurance
 import Orders
@@ -37,6 +38,7 @@ extension Trait where Self == InstalledFeatures {
             PrescriptionsFeature.self,
             InsuranceFeature.self,
             TerminologyFeature.self,
+            GovernanceFeature.self,
         ])
     }
 }

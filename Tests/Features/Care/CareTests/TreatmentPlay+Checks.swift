@@ -128,7 +128,8 @@ extension TreatmentPlay {
     }
 
     private func check(letter page: String) throws {
-        let letter = page.pieces(from: #"class="typed">"#, to: "</p>").joined(separator: "\n")
+        let parts = page.matches(of: /<h3>([^<]*)|class="typed">([^<]*)/)
+        let letter = parts.compactMap { $0.output.1 ?? $0.output.2 }.joined(separator: "\n")
         var heading = ""
         var entries = [(heading: String, text: String)]()
         for line in letter.split(separator: "\n").map({ String($0) }) {

@@ -65,7 +65,7 @@ import Testing
                 }
                 // A patient's own form is made from the records, and not from the kept chart.
                 let form = try await clinic.nurse.get("/care/patients/41/round")
-                let omitted = form.text.matches(of: /([0-9]+) doses? omitted/).compactMap {
+                let omitted = form.text.matches(of: /([0-9]+) doses? omitted,/).compactMap {
                     Int($0.output.1)
                 }
                 let lead =

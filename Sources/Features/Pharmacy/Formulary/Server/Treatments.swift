@@ -57,7 +57,8 @@ extension SafetyCheck {
             first.isAsNeeded == second.isAsNeeded, first.isSingle == second.isSingle,
             first.routes.isEmpty || second.routes.isEmpty || first.routes == second.routes
         else { return false }
-        let (mine, theirs) = (first.parts[0], second.parts[0])
+        let mine = first.parts[0]
+        let theirs = second.parts[0]
         guard let amount = mine.amounts.first, let compared = theirs.amounts.first,
             amount.measure.isSubstance || differences.isEmpty
         else { return false }
