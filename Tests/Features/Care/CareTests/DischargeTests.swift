@@ -166,7 +166,7 @@ import Testing
     private func aTreatmentHasOneLine(_ stay: Stay) async throws {
         let doctor = stay.clinic.doctor
         let wardOrders = [
-            ("Apixaban", "5 mg", "active"), ("Amlodipine", "10 mg", "active"),
+            ("Apixaban", "5 mg", "active"), ("Amlodipine", "2.5 mg", "active"),
             ("Atenolol", "5 mg", "on-hold"),
         ]
         var form = [String: String]()
@@ -192,8 +192,8 @@ import Testing
         form["MedicationRequest-second.decision"] = nil
 
         form["MedicationStatement-Amlodipine.decision"] = "stop"
-        form["MedicationStatement-Amlodipine.reason"] = "Dose raised"
-        let page = try await doctor.confirm(stay.path, form, "is stopped: Dose raised")
+        form["MedicationStatement-Amlodipine.reason"] = "Dose lowered"
+        let page = try await doctor.confirm(stay.path, form, "is stopped: Dose lowered")
         let letter = try await stay.letter()
         let lines = letter.split(separator: "\n")
         let outcomes = ["Apixaban": "continued", "Amlodipine": "changed", "Atenolol": "on hold"]
@@ -209,18 +209,18 @@ import Testing
 
     private func aStopThatIsOverruledIsFlagged(_ stay: Stay) async throws {
         var form = ["outcome": "home", "time": moment(), "override": "Known and monitored"]
-        for (name, dose) in [("Bisoprolol", "5 mg"), ("Ramipril", "2.5 mg")] {
+        for (name, dose) in [("Metoprolol", "5 mg"), ("Lisinopril", "2.5 mg")] {
             try await stay.takes(name, #","dosage":[{"text":"5 mg once daily"}]"#)
             let dosage = #","dosageInstruction":[{"text":"\#(dose) once daily"}]"#
             try await stay.order("ward\(name)", name, "active", stay.encounter + dosage)
             form["MedicationStatement-\(name).decision"] = "continue"
             form["MedicationRequest-ward\(name).decision"] = "continue"
         }
-        form["MedicationRequest-wardBisoprolol.decision"] = "stop"
-        form["MedicationRequest-wardBisoprolol.reason"] = "Heart block"
+        form["MedicationRequest-wardMetoprolol.decision"] = "stop"
+        form["MedicationRequest-wardMetoprolol.reason"] = "Heart block"
         try await stay.clinic.doctor.confirm(stay.path, form, "is stopped: Heart block")
         let letter = try await stay.letter()
-        for name in ["Bisoprolol", "Ramipril"] {
+        for name in ["Metoprolol", "Lisinopril"] {
             #expect(letter.contains("\n- \(Self.conflict)\(name)"), "\(letter)")
         }
     }
@@ -303,7 +303,10 @@ import Testing
 
     private func aDeathIsRecorded(_ stay: Stay) async throws {
         let doctor = stay.clinic.doctor
-        try await stay.takes("Bisoprolol")
+        // Only their numbers tell these apart.
+        for name in ["Bisoprolol", "MK-3475", "MK-7684"] { try await stay.takes(name) }
+        let summary = try await doctor.get("/care/visits/\(stay.id)/summary")
+        #expect(summary.shows("MK-3475", "MK-7684"))
         let time = moment(inMinutes: -5)
         try await doctor.confirm(stay.path, ["outcome": "exp", "time": time], "died on")
         #expect(
