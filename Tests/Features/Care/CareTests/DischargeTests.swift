@@ -265,7 +265,8 @@ import Testing
     private func aRestrictedMedicineIsSaidToBeWithheld(_ stay: Stay) async throws {
         let doctor = stay.clinic.doctor
         let label = Self.labelled.replacing("PSY", with: "HIV")
-        try await stay.order("hidden", "Dolutegravir", "active", label)
+        // A home medicine, since those who treat an inpatient may read her prescriptions.
+        try await stay.takes("Dolutegravir", label)
         var policy = WireAccessPolicy()
         policy.restricted = Sensitivity.hiv.bit
         let officer = try await stay.clinic.site.enrol(.privacyOfficer)
