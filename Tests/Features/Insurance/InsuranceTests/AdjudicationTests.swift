@@ -110,8 +110,8 @@ private func findings(_ resource: JSONObject) -> [String] {
 
     @Test func aTariffIsNotMultipliedByMillilitresWithoutAnOfficer() throws {
         let terms = try plan(#","services":[{"code":"a","tariff":5}]"#)
-        for (net, expected) in [("5", "approved 500 0"), ("375", "pending 0 0 needs-review")] {
-            let syrup = try claim([item("a", net, #","quantity":{"value":75,"unit":"mL"}"#)])
+        for (net, expected) in [("5", "approved 500 0"), ("75", "pending 0 0 needs-review")] {
+            let syrup = try claim([item("a", net, #","quantity":{"value":15,"unit":"mL"}"#)])
             #expect(brief(terms.adjudicate(syrup, try facts())).hasPrefix(expected))
         }
     }
