@@ -48,10 +48,10 @@ UNITS = {"cpu_seconds": ("CPU ms", 1000), "written_bytes": ("kB written", 0.001)
          "written_pages": ("Pages written", 1), "opened_versions": ("Versions opened", 1)}
 # What --check lets grow, with the reason. This list should only shrink.
 KNOWN_TO_GROW = {
-    "doctor: GET /fhir": "its total counts up to 200 patients",
+    "doctor: GET /fhir": "its total counts up to 200 patients, more than the short benchmark has",
     "doctor: GET /fhir/Patient?_count=10": "the same",
     "doctor: GET /fhir/Observation?_sort=-_lastUpdated&_count=10": "the same",
-    "doctor: GET /care/cash-book?month": "it reads each visit of its month",
+    "doctor: GET /care/cash-book?month": "it decides and audits the diagnoses of each visit of its month",
     "doctor: GET /care/cash-book.csv": "the same",
     "doctor: GET /care/cash-book.csv?month": "the same",
     "doctor: GET /care/invoices?earlier": "it looks through up to 250 closed visits",
