@@ -205,7 +205,15 @@ extension Chart {
         for line in round.lines where isChosen(line.order) {
             rows += line.doses.prefix(Self.recentDosesMax).map(\.found.row)
         }
-        try await handler.requireSeen(rows, values, as: handler.forRound().reader)
+        let reader = try handler.forRound().reader
+        // An overdue single dose leaves the round as soon as somebody gives it.
+        let listed = Set(round.lines.map(\.order.stored.row))
+        for row in orders.map(\.stored.row) where !listed.contains(row) {
+            let order = ReferenceMatch(type: row.type, id: row.fhirID)
+            let clauses = [IndexClause.reference(parameter: "request", anyOf: [order])]
+            rows += try reader.find("MedicationAdministration", clauses, limit: .max).map(\.row)
+        }
+        try await handler.requireSeen(rows, values, as: reader)
     }
 
     fileprivate func administrations(_ values: FormValues) async throws -> [JSONObject] {
