@@ -59,6 +59,40 @@ extension Clinic {
         }
     }
 
+    @Test func theCashDeskOpensOnlyItsPageAfterACleanStart() async throws {
+        try await Clinic.with { clinic in
+            let subject = #","subject":{"reference":"Patient/41"}"#
+            let unpaid =
+                subject + #","status":"issued","totalGross":{"value":2.5,"currency":"EUR"}"#
+            let closed =
+                subject + #","status":"finished","class":{"code":"AMB"},"#
+                + #""period":{"start":"\#(moment(inMinutes: -9))"}"#
+            try await clinic.putAll((0..<120).map { ("Invoice", "b\($0)", unpaid) })
+            try await clinic.putAll((0..<110).map { ("Encounter", "v\($0)", closed) })
+            func opened(showing totals: [String]) async throws -> Int {
+                let before = try clinic.site.node.workCounts()
+                let reply = try await clinic.clerk.get("/care/invoices")
+                for total in totals { #expect(reply.shows(total), "\(total)") }
+                return (try clinic.site.node.workCounts() - before).openedVersions
+            }
+            let totals = ["of 120.", "of 110.", "300.00 EUR"]
+            _ = try await opened(showing: totals)
+            try await clinic.network.restart(clinic.site)
+            let first = try await opened(showing: totals)
+            let second = try await opened(showing: totals)
+            #expect(first < second + 60)
+
+            // These changes meet lists that nobody has read since the start.
+            try await clinic.network.restart(clinic.site)
+            try await clinic.clerk.save("/care/invoices/b0", ["method": "Cash"])
+            let billed =
+                subject + #","status":"balanced","#
+                + #""identifier":[{"system":"urn:cairn:invoiced-visit","value":"v0"}]"#
+            try await clinic.putAll([("Invoice", "paid", billed)])
+            _ = try await opened(showing: ["of 119.", "of 109.", "297.50 EUR", "Takings: 2.50 EUR"])
+        }
+    }
+
     @Test func aChartListsVisitsInPages() async throws {
         try await Clinic.with { clinic in
             let visits = (0...105).map { number -> (String, String, String) in

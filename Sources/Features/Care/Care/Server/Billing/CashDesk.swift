@@ -93,16 +93,16 @@ struct CashDesk: CareHandler {
 
     private func visitSections(_ all: [Worklist<UnbilledVisits>.Entry]) async throws -> PageSection
     {
-        func part(_ arrival: UnbilledVisits.Arrival, _ parameter: String) async throws
+        func part(_ arrivals: [UnbilledVisits.Arrival], _ parameter: String) async throws
             -> (rows: [[Cell]], page: ListPage)
         {
-            let closed = all.filter { $0.item == arrival }.map(\.found.row)
+            let closed = all.filter { arrivals.contains($0.item) }.map(\.found.row)
             let (shown, page) = try listPage(
                 of: closed.sorted { $0.lastUpdatedMs < $1.lastUpdatedMs }.reversed(), parameter)
             return (try await visitRows(shown), page)
         }
-        let timely = try await part(.timely, "visits")
-        let late = try await part(.late, "late")
+        let timely = try await part([.timely, .extended], "visits")
+        let late = try await part([.late], "late")
         let columns = [localized("Patient"), localized("Visit")]
         return { html in
             html.section(localized("Visits to bill"), id: "unbilled") { html in

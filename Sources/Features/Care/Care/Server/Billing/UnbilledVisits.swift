@@ -2,11 +2,13 @@ import CairnKit
 
 /// Keeps the closed visits that have no invoice, or have orders from after their last one.
 struct UnbilledVisits: WorklistRule {
-    /// How a visit became known.
-    enum Arrival: Sendable {
-        case timely
+    /// How a visit came onto the list. The raw values are stored.
+    enum Arrival: UInt8, Sendable {
+        case timely = 0
         /// It may have been billed elsewhere.
-        case late
+        case late = 1
+        /// It has orders from after its last invoice.
+        case extended = 2
     }
 
     static let name = "unbilled-visits"
@@ -67,9 +69,16 @@ struct UnbilledVisits: WorklistRule {
             try index.ask({ try $0.holds(Self.closed, for: visit.record) })
         else { return nil }
         if let billedMs = try billedMs(visit) {
-            return try orders(in: visit, afterMs: billedMs).isEmpty ? nil : .timely
+            return try orders(in: visit, afterMs: billedMs).isEmpty ? nil : .extended
         }
         return try await arrival(of: visit)
+    }
+
+    /// None for an extended visit, because `affected` misses an order that leaves it.
+    func summary(of item: Arrival) -> [UInt8]? { item == .extended ? nil : [item.rawValue] }
+
+    func item(for found: FoundRecord, summary: [UInt8]) -> Arrival? {
+        summary.first.flatMap { Arrival(rawValue: $0) }
     }
 
     /// `nil` for history: a visit that was already closed when it came, and came from another
