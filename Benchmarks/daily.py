@@ -25,6 +25,7 @@ from stories import SHORT_STORIES, STORIES, STORY_TURNS, Stage
 
 SCALES = 1, 10
 TURNS_MAX = 3
+FIRST_COSTS_SHOWN = 60
 ROLES = {"doctor": "practitioner", "nurse": "nurse", "clerk": "registration-clerk",
          "pharmacist": "pharmacist", "technician": "laboratory-technician", "officer": "privacy-officer",
          "patient": "patient"}
@@ -190,6 +191,16 @@ def report(small: Meter, large: Meter, fields: tuple[str, ...]) -> None:
         print("|", name.replace("|", "%7C"), "|", *cells, f"{ratio(*pair, 'answer_bytes'):.1f} |")
 
 
+def report_first_costs(small: Meter, large: Meter) -> None:
+    """Prints the work that took longest the first time, at the larger size."""
+    print("\n| Work | CPU ms, the first time | The least |\n| --- | --- | --- |")
+    names = small.first_costs.keys() & large.first_costs.keys()
+    for name in sorted(names, key=lambda one: large.first_costs[one].cpu_seconds, reverse=True)[:FIRST_COSTS_SHOWN]:
+        cells = (" → ".join(f"{costs[name].cpu_seconds * 1000:,.0f}" for costs in pair)
+                 for pair in ((small.first_costs, large.first_costs), (small.costs, large.costs)))
+        print("|", " | ".join((name.replace("|", "%7C"), *cells)), "|")
+
+
 def failures(small: Meter, large: Meter) -> list[str]:
     """A role may be refused a page, but not only at the larger size, and no story may fail."""
     return [f"{name}: {reason}" for name, reason in (small.refusals | large.refusals).items()
@@ -255,6 +266,8 @@ def main() -> None:
     with ExitStack() as stack:
         small, large, reading = (count_both if options.check else time_both)(stack, options)
     report(small, large, COUNTS if options.check else TIMES)
+    if not options.check:
+        report_first_costs(small, large)
     print(f"\nRoutes that no role reached: {' '.join(reading.unreached())}")
     faults = failures(small, large)
     for name in sorted(growing(small, large)):

@@ -59,11 +59,13 @@ class Page(HTMLParser):
 
 
 class Meter:
-    """Keeps the least cost of each piece of work, which leaves out what else the node did meanwhile."""
+    """Keeps the least cost of each piece of work, which leaves out what else the node did meanwhile,
+    and the first, which includes what is done once after a start."""
 
     def __init__(self, node: Cairn, counts: bool) -> None:
         self.node, self.counts = node, counts
         self.costs: dict[str, Cost] = {}
+        self.first_costs: dict[str, Cost] = {}
         self.refusals: dict[str, str] = {}
         self.answer_bytes = 0
 
@@ -81,6 +83,7 @@ class Meter:
         answer = self.answer_bytes - start[2]
         cost = Cost(self.node.cpu_seconds() - start[0], max(0, self.node.written_bytes() - start[1] - answer),
                     answer, *map(operator.sub, after, before))
+        self.first_costs.setdefault(name, cost)
         self.costs[name] = Cost(*map(min, cost, self.costs.get(name, cost)))
 
     def take_costs(self) -> "Meter":
