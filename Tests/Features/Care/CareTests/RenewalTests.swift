@@ -111,6 +111,20 @@ private struct Prescribing {
         #expect(try await doctor.post(path, form: home).shows("cannot replace it"))
         home["belongs"] = "today"
         try await doctor.save(path, home)
+        try await aLaterStopAsks(desk, stopping: id, since: visit)
+    }
+
+    private func aLaterStopAsks(_ desk: Prescribing, stopping id: String, since visit: String)
+        async throws
+    {
+        try await desk.act("stop", on: id, as: desk.doctor)
+        let other = try await desk.review(["medication": "Ramipril 5 mg tablets"], in: visit)
+        #expect(!other.page.shows("although it was stopped"))
+        let row = ["medication": "Amlodipine 10 mg tablets"]
+        let (page, path, form) = try await desk.review(row, in: visit)
+        #expect(page.shows("Stopped by Dr. Osei", "Surgery", "although it was stopped"))
+        #expect(try await desk.doctor.post(path, form: form).location == nil)
+        try await desk.doctor.save(path, form.merging([desk.name("restart"): "yes"]) { $1 })
     }
 
     private func aChangeKeepsTheEnd(_ desk: Prescribing) async throws {

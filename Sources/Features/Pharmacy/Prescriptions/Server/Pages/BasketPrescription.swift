@@ -147,6 +147,7 @@ package struct BasketPrescription {
         _ draft: PrescriptionHandler.Draft, after earlier: [JSONView],
         _ handler: PrescriptionHandler
     ) async throws {
+        var draft = draft
         let saved = try handler.savedRow(of: draft)
         if let former = draft.former, saved == nil {
             try await handler.requireSeen([former.row], draft.values)
@@ -160,6 +161,8 @@ package struct BasketPrescription {
             ProposedMedicine(resource: resource), for: draft.patient,
             except: Set([saved?.record].compactMap(\.self)), replacing: draft.former?.row.record,
             unsaved: earlier)
+        let laterStop = try await handler.stop(since: draft, of: resource)
+        draft.stop = draft.former?.stop ?? laterStop
         signingFields = try await handler.signingFields(draft, report)
         followsOthers = !earlier.isEmpty
         isSaved = saved != nil
@@ -201,7 +204,7 @@ package struct BasketPrescription {
     /// Whether it was reviewed lately, with an answer to exactly the questions that it has now.
     package var isSignable: Bool {
         let open = OpenAlerts(report)
-        let mayRestart = isSaved || draft.former?.stop == nil || draft.values["restart"] != nil
+        let mayRestart = isSaved || draft.stop == nil || draft.values["restart"] != nil
         return draft.isReviewed && !isOutdated && !hasNewAlert && mayRestart
             && (report.recognised || draft.values["checked"] != nil)
             && (open.isEmpty || open.reason(in: draft.values.override) != nil)
@@ -244,7 +247,7 @@ package struct BasketPrescription {
 
     private var warnings: [String] {
         let plan = draft.plan
-        var warnings = [draft.former?.stop, draft.former?.hold].compactMap(\.self)
+        var warnings = [draft.stop, draft.former?.hold].compactMap(\.self)
         warnings += draft.former?.others ?? []
         let isOfSupply = plan.statedSupplyDays != nil
         let supplies = UInt64(isOfSupply ? 1 : plan.repeats + 1)

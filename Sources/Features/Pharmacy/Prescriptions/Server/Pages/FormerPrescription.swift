@@ -131,24 +131,43 @@ extension PrescriptionHandler {
         return FormerPrescription(
             source: source, concept: try await issuer.concept(of: source), isChange: changed != nil,
             entry: entry, hasSuccessor: list.successor(of: row) != nil,
-            stop: await stopSentence(entry, source), others: others)
+            stop: await stopSentence(entry), others: others)
     }
 
     private var nowMs: Int64 { Int64(clamping: ledger.nowMs) }
 
-    private func stopSentence(_ entry: MedicationEntry, _ source: Issuer.Source) async -> String? {
-        let order = source.order
-        guard entry.reportedStop != nil || order.isEnded && order.status != "completed" else {
-            return nil
+    /// The last stop of a prescription's ingredients since the earlier visit that it is dated in.
+    func stop(since draft: Draft, of resource: JSONView) async throws -> String? {
+        guard draft.time.isPast else { return nil }
+        let names = try ProposedMedicine(resource: resource).ingredients(services)
+        let list = try await MedicationList(
+            asRecordedFor: draft.patient.row.record, in: reader, withPast: true)
+        var stops = [(atMs: Int64, sentence: String)]()
+        for entry in list.current + list.past where entry.state != .prohibited {
+            let atMs: Int64 =
+                entry.statusNote.time.flatMap(FHIRTime.range)?.highMs
+                ?? entry.stored.row.lastUpdatedMs
+            guard atMs >= draft.time.ms, entry.json["statusReason"]?.concept != "Renewed",
+                let sentence = await stopSentence(entry),
+                try !Treatments(services).treatment(of: entry).isDisjoint(with: names)
+            else { continue }
+            stops.append((atMs: atMs, sentence: "\(entry.title): \(sentence)"))
         }
+        return stops.max { $0.atMs < $1.atMs }?.sentence
+    }
+
+    private func stopSentence(_ entry: MedicationEntry) async -> String? {
+        let stated = entry.json["status"]?.string ?? ""
+        let isStopped = ["cancelled", "stopped", RecordStatus.enteredInError].contains(stated)
+        guard entry.reportedStop != nil || isStopped else { return nil }
         let note = entry.statusNote
         var person = note.person
-        if person == nil, order.isEnded {
-            person = await name(of: source.stored.sidecar.author, isOwn: false)
+        if person == nil, isStopped {
+            person = await name(of: entry.stored.sidecar.author, isOwn: false)
         }
         let who = person ?? localized("somebody else")
-        let day = note.time.map { Local.day($0) } ?? Local.day(source.stored.row.lastUpdatedMs)
-        let status = order.isEnded ? order.status.replacing("-", with: " ") : "reported stopped"
+        let day = note.time.map { Local.day($0) } ?? Local.day(entry.stored.row.lastUpdatedMs)
+        let status = isStopped ? stated.replacing("-", with: " ") : "reported stopped"
         let why = note.reason ?? translated(status)
         return localized("Stopped by \(who) on \(day): \(why).")
     }

@@ -129,6 +129,8 @@ extension PrescriptionHandler {
         var isReviewed = false
         /// Elements that replace those of the form.
         var more = JSONObject()
+        /// The stop that signing would undo, in a sentence. The prescriber must confirm that.
+        var stop: String?
 
         var key: String { "\(Digest.sha256(seed.bytes))" }
 
@@ -239,7 +241,7 @@ extension PrescriptionHandler {
         ]
         if let former = draft.former { hidden.append(("replaces", "\(former.row.version)")) }
         var fields = hidden.map { Field($0, "", .hidden, initial: $1) }
-        if draft.former?.stop != nil {
+        if draft.stop != nil {
             let label = localized("Prescribe it again, although it was stopped")
             fields.append(Field("restart", label, .checkbox, isRequired: true))
         }
