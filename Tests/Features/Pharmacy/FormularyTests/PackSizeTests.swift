@@ -25,9 +25,9 @@ import Testing
         #expect(try count("60", "g", "Hydrocortisone 1% cream 30 g") == 2)
         #expect(try count("200", "puffs", "Salbutamol inhaler, 200 doses") == 1)
         #expect(try count("30", "tablets", Self.tablets, pack: "28 tablets") == 2)
-        #expect(try count("30", "tablets", Self.tablets) == 30)
-        #expect(try count("30", nil, Self.tablets) == 30)
-        #expect(try count("20", "tablets", "Co-codamol 30/500 tablets") == 20)
+        #expect(try count("30", "tablets", Self.tablets, pack: "1 tablet") == 30)
+        #expect(try count("30", nil, Self.tablets, pack: "tablet") == 30)
+        #expect(try count("1", "tablet", Self.tablets) == 1)
     }
 
     @Test func anUnknownNumberOfPacksIsNotGuessed() throws {
@@ -41,6 +41,9 @@ import Testing
         #expect(try count("200", "puffs", "Salbutamol 100 mcg inhaler") == nil)
         #expect(try count("30", "tablets", Self.tablets + ", pack of 30") == nil)
         #expect(try count("30", "tablets", Self.tablets + " x 30") == nil)
+        #expect(try count("30", "tablets", Self.tablets) == nil)
+        #expect(try count("30", nil, Self.tablets) == nil)
+        #expect(try count("20", "tablets", "Co-codamol 30/500 tablets") == nil)
         #expect(try count("2", "packs", Self.tablets) == nil)
         for text in ["100", "0 mL", "pack of 30", "2 x 100 mL"] { #expect(PackSize(text) == nil) }
     }

@@ -38,7 +38,8 @@ package struct PackSize: Sendable {
     /// if that cannot be known.
     ///
     /// - Parameters:
-    ///   - pack: what the price is for. Without it, the price is for one piece or container.
+    ///   - pack: what the price is for. Without it, the price is for one container, and may be
+    ///     for one piece or for a box of them.
     ///   - name: the medicine's, which may state its form and its pack.
     package static func count(for quantity: QuantityView?, pack: PackSize?, name: String) -> Int? {
         guard let value = quantity?.value else { return 1 }
@@ -63,7 +64,7 @@ package struct PackSize: Sendable {
         let isOneByOne =
             isContainer
             ? isBulk || stated.isPack || wanted.unit != "pack" && !isPiece
-            : pieces.contains(wanted.unit) && !isBulk && !stated.isPack
+            : pieces.contains(wanted.unit) && !isBulk && !stated.isPack && wanted.value <= 1
         return isOneByOne ? packs(of: 1) : nil
     }
 

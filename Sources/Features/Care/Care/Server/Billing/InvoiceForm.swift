@@ -209,10 +209,14 @@ struct InvoiceDraft {
 
     private func countField(_ price: Price, _ charge: Charge?) -> Field {
         let isAsked = charge != nil && charge?.count == nil
+        let question =
+            price.pack == nil
+            ? localized("Enter the number of packs, or of pieces if the price is for one piece.")
+            : localized("Enter the number of packs.")
         return Field(
             "item-\(price.record.id)", Self.shown(price.title),
             .integer(0...Self.countMax, unit: "× \(price.words)"), isRequired: isAsked,
-            hint: line(charge?.detail, isAsked ? localized("Enter the number of packs.") : nil),
+            hint: line(charge?.detail, isAsked ? question : nil),
             initial: charge?.count.map { "\($0)" } ?? "")
     }
 

@@ -119,7 +119,7 @@ struct PriceList: CareHandler {
             Field(
                 "price", localized("Price"), .number(Price.range),
                 hint: localized(
-                    "For one, such as one tablet. Leave it empty to take the name off the list.")),
+                    "For one service or pack. Leave it empty to take the name off the list.")),
             Field(
                 "pack", localized("Pack size"),
                 hint: localized(
