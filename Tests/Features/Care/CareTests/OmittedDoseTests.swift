@@ -264,6 +264,17 @@ import Testing
             #expect(
                 try await !record("given", "pm", "3 mg", for: "2", clinic).shows("another is due"))
 
+            try await admit("4", clinic)
+            try await prescribe("k", "MK-3475 10 mg", weekly, for: "4", hoursAgo: 48)
+            try await give("k", "10 mg", to: "4", hoursAgo: 48)
+            try await prescribe(
+                "k", "MK-3475 10 mg", weekly, for: "4", hoursAgo: 48, status: "stopped")
+            for (id, name, isSame) in [("l", "MK-7684 10 mg", false), ("m", "MK3475 5 mg", true)] {
+                try await prescribe(id, name, weekly, for: "4")
+                let reply = try await record("given", id, "10 mg", for: "4", clinic)
+                #expect(reply.shows("another is due") == isSame, "\(name)")
+            }
+
             func step(_ number: Int, _ dose: String, _ bounds: String = "") -> String {
                 #"{"sequence":\#(number),"doseAndRate":[{\#(dose)}],"timing":{"repeat":"#
                     + #"{"frequency":1,"period":1,"periodUnit":"d"\#(bounds)}}}"#

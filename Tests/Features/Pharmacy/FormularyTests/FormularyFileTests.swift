@@ -39,6 +39,8 @@ import Testing
             hydralazine 25 mg | hydroxyzine 25 mg | ingredient
             vitamin B12 1 mg | vitamin B6 1 mg | ingredient
             warfarin 5 tablets | warfarin 1 mg |
+            MK-3475 100 mg | MK-7684 100 mg | ingredient
+            MK-3475 100 mg 30 tablets | MK 3475 tablets |
             """
         for row in SafetyCheckTests.rows(table) {
             let found = starter.product(row[0]).differences(from: starter.product(row[1]))

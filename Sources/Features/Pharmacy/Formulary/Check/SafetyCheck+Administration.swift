@@ -34,10 +34,9 @@ extension ProposedMedicine {
     package func ingredients(_ services: FeatureServices) throws -> Set<String> {
         guard !text.isEmpty || !codings.isEmpty else { return [] }
         let product = try SafetyCheck(self, MedicationProfile(nowMs: 0), services).resolve(self)
-        let words = product.names(.unknown).joined(separator: " ")
         let names =
             product.ingredients.isEmpty
-            ? [words.isEmpty ? name.lowercased() : words] : product.ingredients
+            ? [product.unknownName ?? name.lowercased()] : product.ingredients
         return Set(product.staysLocal ? names.map { "local \($0)" } : names)
     }
 }

@@ -106,8 +106,26 @@ package struct Product: Sendable {
         }
     }
 
+    /// What tells a medicine that the formulary lacks from another: its words, and the numbers
+    /// that are neither a strength nor a pack's size, as in MK-3475. `nil` for any other.
+    var unknownName: String? {
+        let words = names(.unknown)
+        guard ingredients.isEmpty, !words.isEmpty else { return nil }
+        var tokens = rest.canonical
+        tokens.take("# /|+ # \(Measure.units)")
+        tokens.take("# \(Measure.units)|ml|%")
+        tokens.take("x|of #")
+        let items = tokens.items
+        let nameEnd = items.firstIndex(of: "") ?? items.count
+        let numbers = items.indices.filter { place in
+            Tokens.number(items[place]) != nil && (place < nameEnd || items[place - 1] == "-")
+        }
+        return (words.sorted() + numbers.map { items[$0] }).joined(separator: " ")
+    }
+
     private var identity: Set<String> {
-        Set(substances.filter { $0.kind != .lookAlike }.map(\.name))
+        if let unknownName { return Set(names(.group) + [unknownName]) }
+        return Set(substances.filter { $0.kind != .lookAlike }.map(\.name))
     }
 
     private var orderedStrengths: [Strength] {

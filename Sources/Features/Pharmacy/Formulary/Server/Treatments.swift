@@ -9,21 +9,8 @@ package struct Treatments: TreatmentMatching {
 
     /// An entry without a name is a treatment of its own.
     package func treatment(of entry: MedicationEntry) throws -> Set<String> {
-        let medicine = ProposedMedicine(resource: entry.json)
-        let names = try medicine.ingredients(services)
-        guard !names.isEmpty else { return [entry.stored.row.reference] }
-        return try names.union(numbers(inNameOf: medicine))
-    }
-
-    /// Where the formulary lacks a medicine, a number that is no strength may be all that tells it
-    /// from another: MK-3475 and MK-7684.
-    private func numbers(inNameOf medicine: ProposedMedicine) throws -> [String] {
-        var tokens = Tokens(medicine.text).canonical
-        tokens.take("# \(Measure.units)|ml|%")
-        let found = tokens.items.filter { Tokens.number($0) != nil }
-        guard !found.isEmpty else { return [] }
-        let check = try SafetyCheck(medicine, MedicationProfile(nowMs: 0), services)
-        return check.resolve(medicine).ingredients.isEmpty ? found : []
+        let names = try ProposedMedicine(resource: entry.json).ingredients(services)
+        return names.isEmpty ? [entry.stored.row.reference] : names
     }
 
     package func agree(_ one: MedicationEntry, _ other: MedicationEntry) throws -> Bool {
