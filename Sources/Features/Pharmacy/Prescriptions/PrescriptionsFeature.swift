@@ -25,7 +25,9 @@ package enum PrescriptionsFeature: NodeFeature, ContractProvider {
     package static func open(_ context: NodeContext) throws {
         let issuer = Issuer(PrescriptionLedger(access: context.access), context.services)
         let pharmacy = try Pharmacy(issuer, context)
-        context.services.add(issuer, as: (any MedicationGate).self, (any MemberCallHandler).self)
+        context.services.add(
+            issuer, as: (any MedicationGate).self, (any DeathCancellations).self,
+            (any MemberCallHandler).self)
         context.services.add(pharmacy, as: (any DepartureSource).self, (any RemainderSource).self)
         context.services.add(
             pharmacy.channelPacks, as: (any BackgroundWorker).self, (any ChannelWorker).self)

@@ -39,6 +39,9 @@ package struct MedicationEntry: Sendable {
     /// Whether it is new or changed, and a prescriber has yet to review it.
     package var awaitsReview: Bool { wait?.caveat != nil }
 
+    /// Whether it would be current if the patient had not died.
+    package var isEndedByDeath: Bool { state == .past("deceased") }
+
     /// The last dispense, if that was of another product.
     package var substitute: Dispense? { dispenses.last.flatMap { $0.isSubstitute ? $0 : nil } }
 
@@ -116,6 +119,12 @@ package struct MedicationEntry: Sendable {
     }
 }
 
+/// Knows what a death has ended for good, which changes no medicine's record.
+package protocol DeathCancellations: Sendable {
+    /// Whether a record is a prescription that a death, since withdrawn, cancelled on the ledger.
+    func wasCancelledByDeath(_ order: VersionRow) async throws -> Bool
+}
+
 /// A patient's medicines at all members, as far as a reader may see them. The newest come first.
 package struct MedicationList: Sendable {
     package private(set) var current: [MedicationEntry] = []
@@ -159,10 +168,16 @@ package struct MedicationList: Sendable {
         var entries = [(startMs: Int64, entry: MedicationEntry)]()
         // A death changes no medicine's record, whichever program or member reports it.
         let isDeceased = try reader.access.isDeceased(patient)
+        let cancellations = reader.access.services.all((any DeathCancellations).self).first
         for stored in versions.reversed() where Self.types.contains(stored.row.type) {
             var entry = try MedicationEntry(
                 stored, nowMs: nowMs, dispenses: dispenses[stored.row.reference] ?? [])
             if isDeceased, entry.state.isCurrent { entry.state = .past("deceased") }
+            if entry.state.isCurrent, let cancellations,
+                try await cancellations.wasCancelledByDeath(stored.row)
+            {
+                entry.state = .past("cancelled")
+            }
             entries.append((entry.startMs ?? .min, entry))
         }
         for (_, entry) in entries.sorted(by: { $0.startMs > $1.startMs }) {

@@ -120,7 +120,17 @@ import Testing
             #expect(!round.shows("Paracetamol"))
             #expect(try await clinic.nurse.get("/care/ward").shows("deceased"))
             let own = try await clinic.nurse.get("/care/patients/41/round")
-            #expect(own.shows("has died") && !own.shows("order-Paracetamol"), "\(own.text)")
+            #expect(own.shows("has died", "Not due") && !own.shows("omitted"), "\(own.text)")
+            try await clinic.site.put(
+                "Patient", "41", #","deceasedDateTime":"\#(moment(inMinutes: -60))""#)
+            let path = "/care/patients/41/round"
+            var form = [
+                "order-Paracetamol.outcome": "given", "order-Paracetamol.dose": "500 mg",
+                "order-Paracetamol.reason": "Recorded late", "time": moment(inMinutes: -30),
+            ]
+            #expect(try await clinic.nurse.post(path, form: form).shows("Check the time"))
+            form["time"] = moment(inMinutes: -90)
+            try await clinic.nurse.confirm(path, form, "has died")
             let list = try await clinic.doctor.get("/care/patients/41/medicines")
             #expect(list.shows("Paracetamol") && !list.shows("?renew=") && !list.shows("?change="))
         }

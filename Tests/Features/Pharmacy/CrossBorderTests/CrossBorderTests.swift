@@ -219,6 +219,9 @@ struct Trip {
         form["version"] = "0"
         let outdated = try await foreign.post("/cross-border", form: form)
         form["version"] = try outdated.has(422, "changed since you opened").value("version")
+        form["dispensed"] = "1000"
+        let second = try await foreign.post("/cross-border", form: form)
+        form["dispensed"] = try second.has(422, "A dispense was made").value("dispensed")
         let page = try await foreign.save("/cross-border", form)
         let record = "/fhir/MedicationDispense/abroad-\(page.suffix(32))"
         try await ada.wait(record, for: "completed", "The prescriber agrees")

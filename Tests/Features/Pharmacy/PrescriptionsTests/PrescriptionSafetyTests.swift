@@ -1,4 +1,5 @@
 import AccessPolicy
+import ClinicalModel
 import Contracts
 import FHIR
 import FeatureKit
@@ -279,5 +280,14 @@ extension PrescriptionStage {
         try await net.eventually("the ledger follows the death") {
             try net[0].pharmacy.ledger.entry(unasked.id(issuer: net[0].id))?.cancelledMs != 0
         }
+
+        try await net[0].put("Patient", "42", #","deceasedBoolean":false"#)
+        let issuer = net[0].pharmacy.issuer
+        let source = try #require(try await issuer.source(unasked.record))
+        let patient = try #require(source.patient)
+        let list = try await MedicationList(
+            of: patient.record, in: issuer.reader(ofAuthor: source), withPast: true)
+        let entry = list.past.first { $0.stored.row.record == unasked.record }
+        #expect(entry?.caveat == "cancelled")
     }
 }

@@ -231,6 +231,10 @@ extension Chart {
         let time = try handler.past("time", values)
         if let discharge = try await discharge() { confirm([discharge]) }
         let atMs = LocalTime(time)?.ms ?? handler.nowMs
+        if try await hadDied(by: time ?? Instant.format(atMs), atMs: atMs, reader) {
+            throw FormError(
+                "time", localized("This patient has died. Check the time and the patient."))
+        }
         var given = try round.given()
         let hidden = try await round.hiddenDoses(reader)
         var entries = [JSONObject]()
@@ -253,6 +257,15 @@ extension Chart {
             }
         }
         return entries
+    }
+
+    /// Whether a time is certainly after her death, of which only a day or a year may be known.
+    private func hadDied(by time: String, atMs: Int64, _ reader: RecordReader) async throws -> Bool
+    {
+        let history = PatientHistory(of: patient.stored.row.record, reader)
+        guard let died = try await history.death()?.time else { return false }
+        if died.contains("T") { return atMs > (FHIRTime.range(died)?.highMs ?? .max) }
+        return String(Local.calendarDay(time).prefix(died.count)) > died
     }
 
     /// Asks for what a dose needs, and adds it to those given.

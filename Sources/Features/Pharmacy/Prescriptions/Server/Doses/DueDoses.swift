@@ -58,7 +58,7 @@ package struct DueDoses: BackgroundWorker, RecordNoticeSource {
         guard caller.holds(.practitioner) else { return [] }
         let onRound = reader.forRound()
         var patients = Set<String>()
-        var all = [(notice: Notice, needsOwnLine: Bool)]()
+        var all = [(notice: Notice, item: OmittedDoseRule.Item)]()
         var untimed = [Notice]()
         for (_, item) in try await omissions.entries() {
             if untimed.isEmpty, let order = try item.untimed.first(where: onRound.mayRead) {
@@ -72,10 +72,13 @@ package struct DueDoses: BackgroundWorker, RecordNoticeSource {
             guard let first, patients.insert(item.patient).inserted else { continue }
             let notice = Notice(
                 kind: .doseOmitted, atMs: UInt64(clamping: first.atMs), about: item.patient)
-            all.append((notice, item.needsOwnLine))
+            all.append((notice, item))
         }
         guard all.count > Self.noticesMax else { return untimed + all.map { $0.notice } }
-        let own = all.filter { $0.needsOwnLine }.map { $0.notice }.sorted { $0.atMs > $1.atMs }
+        let newest = all.filter { $0.item.needsOwnLine }.sorted { $0.notice.atMs > $1.notice.atMs }
+        let certain: [Notice] = newest.filter { !$0.item.isDoubtful }.map { $0.notice }
+        let doubtful: [Notice] = newest.filter { $0.item.isDoubtful }.map { $0.notice }
+        let own = certain + doubtful
         let sinceMs = all.map { $0.notice.atMs }.min() ?? nowMs
         return untimed + Array(own.prefix(Self.noticesMax))
             + [Notice(kind: .dosesUnrecorded, atMs: sinceMs, about: "ward-round")]

@@ -19,6 +19,8 @@ struct OmittedDoseRule: WorklistRule {
         let findings: [Finding]
         /// False for a stay on the round whose doses may all be recorded elsewhere.
         let needsOwnLine: Bool
+        /// Whether its omitted doses may only seem so, because another system records them.
+        let isDoubtful: Bool
         /// The prescriptions whose omitted doses cannot be told without the clinic's time zone.
         let untimed: [FoundRecord]
         /// When time alone may change it.
@@ -74,8 +76,7 @@ struct OmittedDoseRule: WorklistRule {
         }
         let isOnRound = stay.isOnWard && stay.endMs == nil
         let hasRecordedDoses = lines.contains { $0.doses.contains { $0.atMs >= stay.startMs } }
-        let told = lines.filter { isOnRound || hasRecordedDoses || isGivenHere($0) }
-        let findings = try told.compactMap { try finding(about: $0, during: json) }
+        let findings = try lines.compactMap { try finding(about: $0, during: json) }
         let awaitsDose =
             stay.endMs == nil && lines.contains { $0.regimen.isSingle && $0.state != .done }
         guard isOnRound || awaitsDose || !findings.isEmpty else { return nil }
@@ -83,6 +84,8 @@ struct OmittedDoseRule: WorklistRule {
         return Item(
             patient: patient.reference, findings: findings.sorted { $0.atMs < $1.atMs },
             needsOwnLine: hasRecordedDoses || !isOnRound,
+            isDoubtful: !hasRecordedDoses
+                && !lines.contains { !$0.omitted.isEmpty && isGivenHere($0) },
             untimed: isOnRound ? untimed.map(\.prescribed.found) : [],
             untilMs: stay.endMs == nil ? nextMs : nowMs + Self.endedLifeMs,
             sequence: stay.endMs == nil ? nil : sequence)

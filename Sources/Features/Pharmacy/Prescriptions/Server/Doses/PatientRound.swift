@@ -52,7 +52,6 @@ package struct PatientRound: Sendable {
             in: list, doses: RecordedDose.all(found, opened: opened, in: list, access),
             during: stay, beside: others, access)
         let isDeceased = try access.isDeceased(patient)
-        if isDeceased { orders = [] }
         for place in orders.indices {
             guard let decided = orders[place].decision?.found else { continue }
             let mayRead = try reader.mayRead(decided) && reader.authorize(.opening, decided)
@@ -62,7 +61,8 @@ package struct PatientRound: Sendable {
         self.stay = stay
         self.list = list
         doses = opened
-        lines = orders.compactMap { RoundLine($0, during: stay, nowMs: nowMs) }
+        // Without a stay no dose counts as omitted.
+        lines = orders.compactMap { RoundLine($0, during: isDeceased ? nil : stay, nowMs: nowMs) }
             .sorted { $0.rank < $1.rank }
         if let stay, stay.isInpatient, !subjects.isEmpty, !isDeceased {
             unprescribed = try OtherMedicine.unprescribed(

@@ -12,7 +12,8 @@ package struct RoundLine: Sendable {
     /// The times of the omitted doses that nobody has resolved, the oldest first.
     package let omitted: [Int64]
 
-    /// `nil` for a prescription that has ended with nothing unresolved.
+    /// `nil` for a prescription that has ended with nothing unresolved. One that a death ended
+    /// stays, since a dose that was given before it may still have to be recorded.
     init?(_ prescribed: RoundOrder, during stay: WardStay?, nowMs: Int64) {
         let entry = prescribed.entry
         let recorded = prescribed.recorded
@@ -22,7 +23,7 @@ package struct RoundLine: Sendable {
             sinceMs: prescribed.sinceMs(prescribed.spells.last, during: stay))
         let omitted =
             stay.map { prescribed.omitted(during: $0, present: standing, nowMs: nowMs) } ?? []
-        guard entry.state.isCurrent || !omitted.isEmpty else { return nil }
+        guard entry.state.isCurrent || entry.isEndedByDeath || !omitted.isEmpty else { return nil }
         // An omitted single dose is the doctor's to decide, and no longer merely late.
         let wasOmitted = !omitted.isEmpty || prescribed.decidedMs > .min
         let isOver = regimen.isSingle && wasOmitted && standing.state != .done

@@ -62,7 +62,7 @@ struct RoundOrder: Sendable {
         let ended = list.past.filter { entry in
             let isOpen = RecordStatus.openOrder.contains(entry.json["status"]?.string ?? "")
             let endMs = isOpen ? entry.endMs : entry.stored.row.lastUpdatedMs
-            return (endMs ?? .min) >= stayMs && entry.state != .prohibited
+            return entry.isEndedByDeath || (endMs ?? .min) >= stayMs && entry.state != .prohibited
         }
         var names = IngredientNames(access)
         var all = [RoundOrder]()

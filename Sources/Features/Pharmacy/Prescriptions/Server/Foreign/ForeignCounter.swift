@@ -92,9 +92,9 @@ package struct ForeignCounter: Sendable {
         return Lookup(prescription: reply)
     }
 
-    /// - Throws: `NodeError.conflict` if the values are those of a `form` for another version.
+    /// - Throws: `NodeError.conflict` if the values are those of a `form` that is out of date.
     package func requireUnchanged(since values: FormValues) throws {
-        guard redeemed.change(since: values) != nil else { return }
+        guard !redeemed.news(since: values).isEmpty else { return }
         throw NodeError(.conflict, "nothing was dispensed; the prescription has changed")
     }
 
@@ -145,7 +145,7 @@ package struct ForeignCounter: Sendable {
         // `approve` has already reported any error in the product or the pack.
         let supply = try? await supply(values["product"], values["pack"].map(verify))
         let check = try await check(supply)
-        let change = redeemed.change(since: values)
+        let news = redeemed.news(since: values)
         var fields = [
             Field(
                 "quantity", "Quantity", isRequired: true,
@@ -164,14 +164,14 @@ package struct ForeignCounter: Sendable {
             let reason = values["substitution"] ?? ""
             fields.append(Field("substitution", "Reason for the substitution", initial: reason))
         }
-        fields += redeemed.versionFields
+        fields += redeemed.versionFields + [redeemed.dispensedField]
         return Form(
             view.medicine, action: action,
             fields: view.status.isDispensable && !isControlled ? fields + check.open.fields : [],
             button: "Dispense", cancel: action
         ) { html in
             html.styleSheet("prescriptions.css")
-            if let change { html.alert(change) }
+            for sentence in news { html.alert(sentence) }
             html.patientAndDose(view)
             html.alert(
                 isControlled

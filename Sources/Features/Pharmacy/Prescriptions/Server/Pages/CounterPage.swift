@@ -108,7 +108,7 @@ extension PrescriptionHandler {
         ) { redeemed, supply in
             var supply = supply
             try await self.requireOwnSeen(token, values)
-            guard Self.news(of: redeemed, since: values).isEmpty else {
+            guard redeemed.news(since: values).isEmpty else {
                 throw Interruption(supply: supply)
             }
             // A reason is for the product that the page named, not for one scanned since.
@@ -135,17 +135,6 @@ extension PrescriptionHandler {
         try await requireSeen([row], values)
     }
 
-    /// What has happened since a form was written. A colleague's dispense changes no version, and
-    /// the same click would hand over the next repeat.
-    private static func news(of redeemed: Pharmacy.Redeemed, since values: FormValues) -> [String] {
-        var news = [redeemed.change(since: values)].compactMap(\.self)
-        if let dispensed = values["dispensed"], dispensed != "\(redeemed.view.entry.dispensed)" {
-            news.append(
-                localized("A dispense was made or undone since you opened it. Check what is left."))
-        }
-        return news
-    }
-
     /// A prescription, with the form to dispense from it if that is possible.
     private func counter(
         _ redeemed: Pharmacy.Redeemed, _ token: PrescriptionToken, _ values: FormValues,
@@ -168,6 +157,7 @@ extension PrescriptionHandler {
         }
         let check = try await self.check(redeemed, token, supply)
         var fields: [Field] = try ownID == nil ? redeemed.versionFields : []
+        fields.append(redeemed.dispensedField)
         fields += try self.fields(view, token, values, supply) + check.open.fields
         if let reason = check.open.reason(in: values.override) {
             fields[fields.count - 1].initial = reason
@@ -190,7 +180,7 @@ extension PrescriptionHandler {
             html.terms(view)
         }
         var errors = problem.map { [FormError(nil, $0)] } ?? check.open.errors(in: values)
-        errors = Self.news(of: redeemed, since: values).map { FormError(nil, $0) } + errors
+        errors = redeemed.news(since: values).map { FormError(nil, $0) } + errors
         if let supply, values["named"] == supply.title, supply.refusal(for: view) != nil,
             view.order.allowsSubstitution
         {
@@ -217,7 +207,6 @@ extension PrescriptionHandler {
             initial: supply?.substitutionReason ?? "")
         var fields = [
             Field("step", "", .hidden, initial: "dispense"),
-            Field("dispensed", "", .hidden, initial: "\(view.entry.dispensed)"),
             Field("named", "", .hidden, initial: supply.map { $0.title ?? Self.noPack } ?? ""),
             Field(
                 "quantity", localized("Quantity"), isRequired: true,
@@ -256,8 +245,24 @@ extension Pharmacy.Redeemed {
         ]
     }
 
+    /// The hidden field by which `news(since:)` notices a dispense.
+    var dispensedField: Field {
+        Field("dispensed", "", .hidden, initial: "\(view.entry.dispensed)")
+    }
+
+    /// What has happened since a form was written. A colleague's dispense changes no version, and
+    /// the same click would hand over the next repeat.
+    func news(since values: FormValues) -> [String] {
+        var news = [change(since: values)].compactMap(\.self)
+        if let dispensed = values["dispensed"], dispensed != "\(view.entry.dispensed)" {
+            news.append(
+                localized("A dispense was made or undone since you opened it. Check what is left."))
+        }
+        return news
+    }
+
     /// What to tell the pharmacist if her form was for another version.
-    func change(since values: FormValues) -> String? {
+    private func change(since values: FormValues) -> String? {
         guard let version = values["version"], version != "\(answer.version)" else { return nil }
         let before = values["shown"] ?? ""
         return localized(

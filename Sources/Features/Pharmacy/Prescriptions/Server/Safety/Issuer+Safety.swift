@@ -22,6 +22,32 @@ extension Issuer.Source {
     }
 }
 
+extension Issuer: DeathCancellations {
+    func wasCancelledByDeath(_ order: VersionRow) async throws -> Bool {
+        let index = records.index
+        // A death and its withdrawal are two versions, so most charts open nothing here.
+        guard order.type == "MedicationRequest", let subject = try index.subject(of: order.record),
+            let patient = try index.records(ofSubject: subject, type: "Patient").first,
+            patient.version > 2
+        else { return false }
+        let start = ContinuousClock.now
+        do {
+            guard let id = try await source(order.record)?.id, let entry = try ledger.entry(id),
+                entry.cancelledMs != 0, let first = try index.version(record: order.record, 1)
+            else { return false }
+            // A quantity below what was dispensed cancels it too, and ends no treatment.
+            for row in try index.history(record: patient.record)
+            where !row.deleted && row.lastUpdatedMs >= first.lastUpdatedMs {
+                let earlier = try await records.open(row, for: .rule).parsed()
+                if Death(of: earlier) != nil { return true }
+            }
+        } catch let error as NodeError where error.isOfOne(since: start) {
+            FailureLog.note("checking a prescription", error)
+        }
+        return false
+    }
+}
+
 /// Death, overrides and the prescriber's name.
 extension Issuer {
     static let deceased = NodeError(
