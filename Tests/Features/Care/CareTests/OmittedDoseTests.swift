@@ -99,6 +99,15 @@ import Testing
             try await clinic.doctor.save(path, decision)
             #expect(try await notices(clinic) == 0)
 
+            // Another system's order, in a stay without a recorded dose.
+            try await admit("8", clinic)
+            try await prescribe("fed", order("Metformin", q8h, for: "8", hoursAgo: 70))
+            #expect(try await notices(clinic) == 1)
+            try await clinic.site.put("Encounter", "8", stay(of: "8", status: "finished"))
+            #expect(try await notices(clinic) == 1)
+            try await clinic.doctor.save("/care/patients/8/omitted", ["decision-fed": "On paper"])
+            #expect(try await notices(clinic) == 0)
+
             // A hospital that records its doses elsewhere.
             let patients = (0..<31).map { "h\($0)" }
             try await clinic.putAll(
