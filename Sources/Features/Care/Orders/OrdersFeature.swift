@@ -57,8 +57,13 @@ extension OrdersFeature: IndexContributor {
     {
         guard ResultPart.types.contains(row.type), let resource else { return [] }
         let flagged = SearchEntry(flaggedParameter, .token(system: nil, code: "critical"))
-        return (Flag(sentWith: resource)?.isCritical == true ? [flagged] : [])
-            + (row.type == "Observation" ? issuedEntries(of: resource) : [])
+        var entries: [SearchEntry] = Flag(sentWith: resource)?.isCritical == true ? [flagged] : []
+        guard row.type == "Observation" else { return entries }
+        if CriticalScreen.hasPlainComponents(resource) {
+            entries.append(
+                SearchEntry(CriticalScreen.plainParameter, .token(system: nil, code: "true")))
+        }
+        return entries + issuedEntries(of: resource)
     }
 
     private static func issuedEntries(of resource: JSONView) -> [SearchEntry] {

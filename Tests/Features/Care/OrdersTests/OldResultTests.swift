@@ -113,6 +113,59 @@ import Testing
         }
     }
 
+    private func pressure(_ systolic: Double, and more: String = "") -> String {
+        let upper = coded("8480-6") + quantity(systolic, "mm[Hg]") + more
+        let lower = coded("8462-4") + quantity(80, "mm[Hg]")
+        return coded("85354-9") + #","component":[{\#(upper)},{\#(lower)}]"#
+    }
+
+    @Test func aChartsFirstOpeningJudgesOnlyWhatMayBeCritical() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let ward = try await Ward(network)
+            let flag = #","interpretation":[{"coding":[{"code":"AA"}]}]"#
+            var critical = criticalForms
+            critical["systolic"] = pressure(240)
+            critical["flaggedPart"] = pressure(120, and: flag)
+            critical["oneValue"] = coded("85354-9") + #","valueString":"240/80""#
+            critical["fahrenheit"] = coded("8310-5") + quantity(37, "Cel", and: #","unit":"F""#)
+            let pulse = coded("8867-4") + quantity(72, "/min")
+            let harmless: [String] = [
+                pressure(120), pulse, coded("2823-3") + quantity(4.1, "mmol/L"),
+                coded("8310-5") + quantity(36.8, "Cel", and: #","unit":"°C""#),
+            ]
+            let taken = Instant.format(Int64(network.nowMs) - Duration.days(400).signedMs)
+            let old = #""status":"final","effectiveDateTime":"\#(taken)","#
+            let asInfant = #""status":"final","effectiveDateTime":"1970-06-01","# + pulse
+            try await ward.write([("Observation/infant", asInfant)])
+            try await ward.write(critical.map { ("Observation/\($0.key)", old + $0.value) })
+            let normal = (0..<200).map { number -> (reference: String, elements: String) in
+                ("Observation/n\(number)", old + harmless[number % harmless.count])
+            }
+            try await ward.write(normal, of: "42")
+            try await network.restart(ward.site)
+
+            let node = ward.site.node
+            let index = node.access.records.index
+            var judged = Set<String>()
+            let rule = node.criticalResults.rule
+            for id in ["41", "42"] {
+                let patient = try #require(try index.found(type: "Patient", fhirID: id))
+                let subject = try #require(patient.data.subject)
+                var due = [Identifier]()
+                try rule.follow(chartOf: subject) { due += $0 }
+                judged.formUnion(try due.compactMap { try index.current(record: $0)?.fhirID })
+            }
+            #expect(judged == Set(critical.keys).union(["infant"]))
+
+            try await network.restart(ward.site)
+            #expect(try await ward.doctor.get("/patients/41").shows("unacknowledged critical"))
+            let before = try ward.site.node.workCounts()
+            #expect(try await ward.doctor.get("/patients/42").shows("4.1"))
+            // The page shows the 50 laboratory results and the latest vital signs.
+            #expect(try (ward.site.node.workCounts() - before).openedVersions < 150)
+        }
+    }
+
     @Test func onlyOnePageOfResultsOpensCharts() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let ward = try await Ward(network)

@@ -52,6 +52,7 @@ final class CriticalResults: ResultSource {
         list.afterChanges { [weak self] in _ = try await self?.withoutRequester(nil) }
     }
 
+    var rule: CriticalResultRule { list.rule }
     var access: AccessControl { list.rule.access }
     var acknowledgements: PatientRecordStore<ResultAcknowledgement> { list.rule.acknowledgements }
     var interpreter: any ObservationInterpreter { access.testCatalogue }

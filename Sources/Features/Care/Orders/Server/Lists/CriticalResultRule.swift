@@ -10,12 +10,14 @@ final class CriticalResultRule: WorklistRule {
         let valueIDs: [String]
         /// What was measured, if a repetition makes it history.
         let oldTest: String?
+        /// That of its chart when it was judged.
+        let basis: Basis?
         /// A later result of that test. This one is history only for whoever may read such a one.
         var repetition: FoundRecord?
     }
 
     /// What a chart's results were judged by.
-    private struct Basis: Equatable {
+    struct Basis: Equatable, Sendable {
         let catalogue: Digest
         let demographics: [SearchEntry]
     }
@@ -25,6 +27,8 @@ final class CriticalResultRule: WorklistRule {
     private static let currentDays = CriticalResults.recentDays + FoundRecord.historyDays
     /// Later results of a test that are searched for one with a value.
     private static let repetitionsMax = 20
+    /// An age counts in whole days, in the time zone in which a result was taken.
+    private static let ageMarginDays = 3
 
     let access: AccessControl
     let acknowledgements: PatientRecordStore<ResultAcknowledgement>
@@ -81,9 +85,11 @@ final class CriticalResultRule: WorklistRule {
             }
     }
 
-    /// Follows a patient's results from now on, and has the existing ones judged unless they were.
+    /// Follows a patient's results from now on, and has those judged that may be critical, unless
+    /// they were.
     func follow(chartOf subject: Identifier, review: ([Identifier]) -> Void) throws {
-        let entries = try index.records(ofSubject: subject, type: "Patient").flatMap { patient in
+        let patients = try index.records(ofSubject: subject, type: "Patient")
+        let entries = try patients.flatMap { patient in
             try index.ask { try $0.entries(patient.record) }
         }
         let basis = Basis(
@@ -91,10 +97,49 @@ final class CriticalResultRule: WorklistRule {
             demographics: entries.filter { RangeSubject.parameters.contains($0.parameter) })
         guard charts.withLock({ $0[subject] }) != basis else { return }
         charts.withLock { $0[subject] = .some(nil) }
-        for type in ResultPart.types {
-            review(try index.all(type, [.subject(anyOf: [subject])]).map(\.row.record))
+        for (type, clauses) in suspects(of: patients, basis) {
+            review(try index.all(type, [.subject(anyOf: [subject])] + clauses).map(\.row.record))
         }
         charts.withLock { $0[subject] = basis }
+    }
+
+    /// Searches that together find all of a chart's critical results.
+    private func suspects(of patients: [VersionRow], _ basis: Basis)
+        -> [(type: String, clauses: [IndexClause])]
+    {
+        let catalogue = access.testCatalogue
+        // An earlier release's entries lack the flags.
+        guard index.reindexing.state.upgrade == nil, catalogue.criticalScreen.fitsQuery else {
+            return ResultPart.types.map { (type: $0, clauses: []) }
+        }
+        let births = basis.demographics.compactMap { entry -> Int64? in
+            guard case .date(_, let highMs, _) = entry.value else { return nil }
+            return highMs
+        }
+        let flagged = IndexClause.missing(parameter: OrdersFeature.flaggedParameter, false)
+        let anyAge = catalogue.criticalScreen.clause
+        guard let bornMs = births.max() else {
+            return [("DiagnosticReport", [flagged]), ("Observation", [anyAge])]
+        }
+        let ageMs = Int64(clamping: access.clock()) - bornMs
+        let (screen, fromDays) = catalogue.criticalScreen(
+            atAge: Double(ageMs / Duration.days(1).signedMs))
+        let fromMs = bornMs + Duration.days(Int(fromDays) + Self.ageMarginDays).signedMs
+        let named = patients.map { ReferenceMatch(type: "Patient", id: $0.fhirID) }
+        let atHerAge = IndexClause.all([
+            .date(
+                parameter: "date", anyOf: [DateMatch(.startsAfter, lowMs: fromMs, highMs: fromMs)]),
+            .reference(parameter: "subject", anyOf: named),
+        ])
+        return [
+            ("DiagnosticReport", [flagged]), ("Observation", [.not(atHerAge), anyAge]),
+            ("Observation", [atHerAge, screen.clause]),
+        ]
+    }
+
+    private func chartBasis(of found: FoundRecord) -> Basis? {
+        guard let subject = found.data.subject else { return nil }
+        return charts.withLock { $0[subject] ?? nil }
     }
 
     private func isOfChart(_ found: FoundRecord) -> Bool {
@@ -133,11 +178,13 @@ final class CriticalResultRule: WorklistRule {
         guard ResultPart.types.contains(row.type),
             try isOfChart(found) || isRecent(found)
         else { return nil }
+        let basis = chartBasis(of: found)
         let part = try await part(row)
         let isCritical = part.isCritical && !part.isPlaceholder
         let isOld = try isCritical && row.version == 1 && index.mayBeHistory(found)
         var item = Item(
-            isCritical: isCritical, valueIDs: part.valueIDs, oldTest: isOld ? part.test : nil)
+            isCritical: isCritical, valueIDs: part.valueIDs, oldTest: isOld ? part.test : nil,
+            basis: basis)
         guard try item.isCritical || row.version > 1 && acknowledgements.hasAnyVersion(of: row),
             try !isAcknowledged(item, of: row)
         else { return nil }
@@ -147,6 +194,8 @@ final class CriticalResultRule: WorklistRule {
     }
 
     func isStale(_ item: Item, of found: FoundRecord) throws -> Bool {
+        // Other limits may have made it harmless, and then `follow` does not find it.
+        if item.basis != chartBasis(of: found) { return true }
         if try isAcknowledged(item, of: found.row) { return true }
         return try item.repetition == nil && !laterResults(item, of: found, in: .whole).isEmpty
     }
