@@ -38,6 +38,9 @@ struct OmittedDoseRule: WorklistRule {
     /// A visit without a bed is first read only if something was prescribed this recently, so that
     /// visits which nobody has closed raise nothing.
     private static let recentMs = Duration.days(7).signedMs
+    /// How long a doubtful stay is listed after its end. A hospital that records all doses
+    /// elsewhere would otherwise have every past stay in its doctors' inboxes.
+    private static let doubtMs = Duration.days(7).signedMs
 
     let inpatients: Inpatients
 
@@ -80,12 +83,13 @@ struct OmittedDoseRule: WorklistRule {
         let awaitsDose =
             stay.endMs == nil && lines.contains { $0.regimen.isSingle && $0.state != .done }
         guard isOnRound || awaitsDose || !findings.isEmpty else { return nil }
+        let isDoubtful =
+            !hasRecordedDoses && !lines.contains { !$0.omitted.isEmpty && isGivenHere($0) }
+        if isDoubtful, let endMs = stay.endMs, endMs < nowMs - Self.doubtMs { return nil }
         let nextMs = lines.compactMap(nextOmissionMs).reduce(nowMs + Self.lifeMs, min)
         return Item(
             patient: patient.reference, findings: findings.sorted { $0.atMs < $1.atMs },
-            needsOwnLine: hasRecordedDoses || !isOnRound,
-            isDoubtful: !hasRecordedDoses
-                && !lines.contains { !$0.omitted.isEmpty && isGivenHere($0) },
+            needsOwnLine: hasRecordedDoses || !isOnRound, isDoubtful: isDoubtful,
             untimed: isOnRound ? untimed.map(\.prescribed.found) : [],
             untilMs: stay.endMs == nil ? nextMs : nowMs + Self.endedLifeMs,
             sequence: stay.endMs == nil ? nil : sequence)
