@@ -85,8 +85,15 @@ package struct LineOutcome: Sendable, Equatable, Codable {
     package let sequence: Int
     package internal(set) var code: String
     package internal(set) var display: String
+    /// Its first day.
     package let day: String
     package let billed: Int64
+    /// `nil` for a line of one day.
+    package internal(set) var lastDay: String?
+    /// A decimal number; `nil` for one unit.
+    package internal(set) var quantity: String?
+    /// The days that were claimed before, if its other days were not.
+    package internal(set) var duplicateDays: [String]?
     /// What the plan recognises, before cost sharing.
     package internal(set) var allowed: Int64 = 0
     package internal(set) var benefit: Int64 = 0

@@ -7,6 +7,8 @@ package struct ClaimLine: Sendable {
     package let display: String
     /// `YYYY-MM-DD`, in the time zone in which it was written.
     package let day: String
+    /// The same as `day`, unless it bills a period.
+    package let lastDay: String
     /// Its price, or its part of the claim's total if it has none.
     package internal(set) var billed: Int64
     /// The same for every claim that bills this service: code, day, site and repeat, without the
@@ -204,7 +206,7 @@ package struct ClaimContent: Sendable {
         let price = try price(item, path)
         return ClaimLine(
             sequence: sequence, display: ServiceCode.words(of: item["productOrService"]) ?? code,
-            day: day, billed: price ?? 0, identity: nil, codes: codes,
+            day: day, lastDay: day, billed: price ?? 0, identity: nil, codes: codes,
             categories: ServiceCode.all(in: item["category"]) + [ServiceCode(type)],
             quantity: try Self.number(item["quantity"]?["value"], path + ".quantity")
                 ?? ExactDecimal(1),

@@ -237,6 +237,8 @@ enum InsuranceCall: String {
     case proof = "insurance.proof"
     /// A claim's id, from the insurer; answered with `Grants`.
     case grants = "insurance.grants"
+    /// A claim's id, from the insurer; answered once the ledger has followed the stored Claim.
+    case standing = "insurance.standing"
     /// A claim's id, from the insurer; answered with `Evidence`.
     case evidence = "insurance.evidence"
     /// Claims' ids, from the insurer; answered with whether each bill is still permitted, by id.
