@@ -114,8 +114,11 @@ struct CaseChange {
             let earlier = try state.insurance(replaced), !earlier.isPolicy
         else { throw Refusal(.unknownCase) }
         var change = CaseChange(id: replaced, authority: authority, person: person, entry: earlier)
-        try change.applyToClaim(.cancel(true), &state)
+        // A payment is carried over only at the insurer that made it.
+        let isCorrection = try earlier.insurer == entry.insurer && ClaimsContract.reverses(state)
+        try change.cancel(for: isCorrection ? token : change.token, &state)
         change.save(&state)
+        if isCorrection { state.set(.insurancePredecessor(id), change.token) }
     }
 
     mutating func applyToClaim(_ step: Step, _ state: inout StateOverlay) throws {
@@ -139,14 +142,28 @@ struct CaseChange {
             guard entry.payment == .sent else { throw Refusal(.caseClosed) }
             guard approval == entry.approval else { throw Refusal(.notApproved) }
             entry.payment = .received
-        case .cancel:
-            try requireStaff(state)
-            guard entry.isCancellable else { throw Refusal(.caseClosed) }
-            try hold([], &state)
-            entry.status = .cancelled
-            entry.payment = .nothing
+        case .cancel: try cancel(for: token, &state)
         default: throw Refusal(.malformed)
         }
+    }
+
+    /// - Parameter successor: the claim's correction, or else the claim itself.
+    private mutating func cancel(for successor: WireInsuranceToken, _ state: inout StateOverlay)
+        throws
+    {
+        try requireStaff(state)
+        guard try entry.isCancellable(state) else { throw Refusal(.caseClosed) }
+        releaseServices(&state)
+        withdrawApproval()
+        entry.status = .cancelled
+        if entry.fileVersion > 0, try ClaimsContract.reverses(state) {
+            state.set(.insuranceReversal(id), successor)
+        }
+    }
+
+    /// Nothing is due any more. A payment that was sent can still be confirmed.
+    private mutating func withdrawApproval() {
+        if entry.payment == .due { entry.payment = entry.payments == 0 ? .nothing : .received }
     }
 
     /// Checks a step by the insurer, and records the new version and outcome hash of its file.
@@ -165,13 +182,21 @@ struct CaseChange {
         throws
     {
         let isApproval = [.approved, .partial].contains(decision.status)
-        guard isApproval || [.pending, .denied].contains(decision.status) && !decision.isPayable,
+        let reverses = try ClaimsContract.reverses(state)
+        // A decision can keep these statuses while it adds to the file, but cannot give them.
+        let restates = reverses && [.appealed, .disputed, .cancelled].contains(decision.status)
+        let grantsNothing = restates || [.pending, .denied].contains(decision.status)
+        guard isApproval || grantsNothing && !decision.isPayable,
+            decision.status != .cancelled || decision.services.isEmpty,
             decision.services.count <= ClaimsContract.servicesMax, let turn = Digest(decision.turn)
         else { throw Refusal(.malformed) }
+        let isAllowed =
+            restates
+            ? decision.status == entry.status
+            : entry.isOpen || reverses && entry.status != .cancelled
         // No payable decision is accepted until the payee has confirmed the last payment.
         try note(
-            decision.file, if: entry.isOpen && !(decision.isPayable && entry.payment == .sent),
-            state)
+            decision.file, if: isAllowed && !(decision.isPayable && entry.payment == .sent), state)
         guard try state.claim(holding: turn) == nil else { throw Refusal(.caseChanged) }
         state.set(.insuranceToken(turn), token)
         try hold(decision.services.map { Digest($0) }, &state)
@@ -180,8 +205,11 @@ struct CaseChange {
         if decision.isPayable {
             entry.payment = .due
             entry.approval = decision.file.outcome
-        } else if entry.payment == .due {
-            entry.payment = entry.payments == 0 ? .nothing : .received
+        } else {
+            withdrawApproval()
+        }
+        if entry.status == .cancelled, try state.openReversal(of: id) != nil {
+            state.remove(.insuranceReversal(id))
         }
     }
 
@@ -191,15 +219,17 @@ struct CaseChange {
         return token
     }
 
+    private mutating func releaseServices(_ state: inout StateOverlay) {
+        for held in entry.services.compactMap({ Digest($0) }) {
+            state.remove(.insuranceToken(held))
+        }
+        entry.services = []
+    }
+
     /// Reserves these service tokens for the claim. Its other tokens are released, unless
     /// `keepsServices` is set.
     private mutating func hold(_ services: [Digest?], _ state: inout StateOverlay) throws {
-        if !entry.keepsServices {
-            for held in entry.services.compactMap({ Digest($0) }) {
-                state.remove(.insuranceToken(held))
-            }
-            entry.services = []
-        }
+        if !entry.keepsServices { releaseServices(&state) }
         for service in services {
             guard let wanted = service else { throw Refusal(.malformed) }
             switch try state.claim(holding: wanted) {

@@ -4,11 +4,13 @@ package import LedgerCore
 /// Policies, claims and payments (docs/guides/insurance.md).
 ///
 /// Amounts stay off the ledger. A payable decision commits to its amount, and the one payment that
-/// it allows must name that commitment. A service token is held by one claim at a time, and for
-/// good once that claim was paid or disputed.
+/// it allows must name that commitment. A service token is held by one claim at a time. Once
+/// that claim was paid or disputed, only its reversal frees the token.
 package enum ClaimsContract: LedgerContract {
     package static let name = Contracts.Name.claims
     package static let admitsNodes = true
+    /// Version 2 has the same commands, and lets a claim be reversed or decided again.
+    package static let versions: ClosedRange<UInt32> = 1...2
 
     /// Tokens of one claim: three for each of its lines.
     package static let servicesMax = 4_096
@@ -30,6 +32,11 @@ package enum ClaimsContract: LedgerContract {
     /// blocks replay unchanged.
     package static func supersedesFiles(_ state: StateOverlay) throws -> Bool {
         try NodeRecords.areActive(state)
+    }
+
+    /// Whether version 2 is active. Its rules then hold for commands of all versions.
+    package static func reverses(_ state: StateOverlay) throws -> Bool {
+        try ContractVersions.isActive(name.rawValue, 2, state)
     }
 
     package static func requiredRole(for command: [UInt8]) -> String? {

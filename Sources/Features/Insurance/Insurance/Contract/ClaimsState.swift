@@ -33,6 +33,16 @@ extension StateKey {
         StateKey(contract: .claims, [UInt8(ascii: "f")] + id.bytes)
     }
 
+    /// Is there from the cancellation of a decided claim until its insurer has booked that.
+    static func insuranceReversal(_ id: Identifier) -> StateKey {
+        StateKey(contract: .claims, [UInt8(ascii: "r")] + id.bytes)
+    }
+
+    /// The claim that this one corrects.
+    static func insurancePredecessor(_ id: Identifier) -> StateKey {
+        StateKey(contract: .claims, [UInt8(ascii: "p")] + id.bytes)
+    }
+
     /// The claim that holds a service token or a turn token.
     package static func insuranceToken(_ token: Digest) -> StateKey {
         StateKey(contract: .claims, [UInt8(ascii: "t")] + token.bytes)
@@ -47,8 +57,21 @@ extension StateOverlay {
 
     /// The claim that holds a token; `nil` if it is free.
     package func claim(holding token: Digest) throws -> Identifier? {
-        try value(.insuranceToken(token), as: WireInsuranceToken.self)
-            .flatMap { Identifier($0.claim) }
+        try claim(at: .insuranceToken(token))
+    }
+
+    /// For a cancelled claim that its insurer has yet to book: its correction, or else itself.
+    package func openReversal(of id: Identifier) throws -> Identifier? {
+        try claim(at: .insuranceReversal(id))
+    }
+
+    /// The claim that a correction replaced.
+    package func claim(correctedBy id: Identifier) throws -> Identifier? {
+        try claim(at: .insurancePredecessor(id))
+    }
+
+    private func claim(at key: StateKey) throws -> Identifier? {
+        try value(key, as: WireInsuranceToken.self).flatMap { Identifier($0.claim) }
     }
 }
 
@@ -66,11 +89,17 @@ extension WireInsuranceEntry {
     /// An appeal or a dispute holds a payment back.
     package var isPayable: Bool { payment == .due && [.approved, .partial].contains(status) }
 
-    /// Whether its services stay taken for good, so that they cannot be billed again.
+    /// Whether its services stay taken after a denial, so that they cannot be billed again.
     package var keepsServices: Bool { payments > 0 || wasDisputed }
 
-    /// Whether the provider can still cancel or correct it.
-    package var isCancellable: Bool { status != .cancelled && !keepsServices }
+    /// Whether the provider can still cancel or correct it. A dispute must have ended in approval,
+    /// or the provider could bill a service again that the patient never received.
+    package func isCancellable(_ state: StateOverlay) throws -> Bool {
+        guard status != .cancelled else { return false }
+        guard keepsServices else { return true }
+        guard !wasDisputed || [.approved, .partial].contains(status) else { return false }
+        return try ClaimsContract.reverses(state)
+    }
 
     /// Whether both parties have signed a policy.
     package var isSigned: Bool { !officer.isEmpty && !holder.isEmpty }

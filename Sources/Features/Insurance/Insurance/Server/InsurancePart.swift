@@ -32,6 +32,7 @@ extension InsuranceService {
     var discloser: ClaimDiscloser { ClaimDiscloser(insurance: self) }
     var eraser: CaseEraser { CaseEraser(insurance: self) }
     var escrowPayments: EscrowPayments { EscrowPayments(insurance: self) }
+    var follower: ClaimFollower { ClaimFollower(insurance: self) }
     var ledger: InsuranceLedger { InsuranceLedger(insurance: self) }
     var parties: InsuranceParties { InsuranceParties(insurance: self) }
     var payments: PaymentFinality { PaymentFinality(insurance: self) }
@@ -40,6 +41,7 @@ extension InsuranceService {
     var questions: ClaimQuestions { ClaimQuestions(insurance: self) }
     var refiler: CaseRefiler { CaseRefiler(insurance: self) }
     var register: ClaimRegister { ClaimRegister(insurance: self) }
+    var reverser: ClaimReverser { ClaimReverser(insurance: self) }
     var sender: ClaimSender { ClaimSender(insurance: self) }
     var settler: ClaimSettler { ClaimSettler(insurance: self) }
     var submitter: ClaimSubmitter { ClaimSubmitter(insurance: self) }

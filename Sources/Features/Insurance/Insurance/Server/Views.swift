@@ -37,19 +37,29 @@ enum ClaimStatus: String, Codable, Sendable, CaseIterable {
 
 /// What the caller can do with a claim now.
 enum ClaimAction: String, Codable, Sendable, CaseIterable {
-    case decide, pay, confirm, cancel, correct, appeal, dispute
+    case decide, pay, confirm, cancel, correct, appeal, dispute, reopen, refund
 }
 
 /// A step that the insurer recorded.
 struct ClaimEvent: Codable, Sendable {
-    enum Kind: String, Codable, Sendable { case adjudicated, decided, appealed, disputed, paid }
+    enum Kind: String, Codable, Sendable {
+        case adjudicated, decided, appealed, disputed, paid
+        /// The claim awaits a new decision, and keeps its amounts until then.
+        case reopened
+        /// Its cancellation was booked. The amount has moved to its correction.
+        case reversed
+        /// The amount was paid on the claim that this one corrects.
+        case carried
+        /// The provider has paid the amount back.
+        case refunded
+    }
 
     let kind: Kind
     let atMs: UInt64
     /// The officer's note, the patient's statement or the payment's reference. Providers do not get
     /// the patient's statements.
     var text: String?
-    /// Of a payment, in minor units.
+    /// The money that the step moved, in minor units. It is never negative.
     var amount: Int64?
 }
 
@@ -136,6 +146,8 @@ struct ClaimView: Codable, Sendable {
     var isOutdated: Bool?
     /// Set while its newest payment is not final.
     var isUnconfirmed: Bool?
+    /// Set while its payment may still move to its correction.
+    var isReversalOpen: Bool?
     /// The name of its provider or insurer, if that has left the network.
     var departed: String?
 
@@ -162,8 +174,14 @@ struct ClaimView: Codable, Sendable {
     var isAutomatic: Bool { decision?.kind == .adjudicated }
     /// In minor units.
     var paid: Int64 { events.paid }
-    /// Negative where a dispute was upheld after the payment, so that the provider owes a refund.
-    var due: Int64 { (status == .cancelled ? 0 : adjudication?.benefit ?? 0) - paid }
+    /// Negative where more was paid than is now granted, so that the provider owes a refund.
+    var due: Int64 {
+        guard status != .cancelled else { return isReversalOpen == true ? 0 : -paid }
+        guard let adjudication, adjudication.status != .pending else { return 0 }
+        return adjudication.benefit - paid
+    }
+    /// Whether the insurer can record a refund now.
+    var isRefundable: Bool { due < 0 && !ClaimStatus.undecided.contains(status) }
     /// Whether the insurer can pay it now.
     var isPayable: Bool {
         [.approved, .partial].contains(status) && adjudication?.use == .claim && due > 0
@@ -171,9 +189,19 @@ struct ClaimView: Codable, Sendable {
 }
 
 extension [ClaimEvent] {
-    /// The sum of all payments. It saturates, since a provider has it from another member.
+    /// What the provider has received for the claim, and not given back.
     var paid: Int64 {
-        compactMap(\.amount).reduce(0) { sum, amount in
+        Swift.max(0, total(of: [.paid, .carried]) - total(of: [.reversed, .refunded]))
+    }
+
+    /// Whether the claim was reopened after its newest decision.
+    var isReopened: Bool {
+        last { [.adjudicated, .decided, .reopened].contains($0.kind) }?.kind == .reopened
+    }
+
+    /// It saturates, since a provider has the amounts from another member.
+    func total(of kinds: Set<ClaimEvent.Kind>) -> Int64 {
+        filter { kinds.contains($0.kind) }.compactMap(\.amount).reduce(0) { sum, amount in
             let (next, overflow) = sum.addingReportingOverflow(Swift.max(0, amount))
             return overflow ? .max : next
         }
