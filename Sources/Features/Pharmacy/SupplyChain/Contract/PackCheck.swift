@@ -6,9 +6,12 @@ package enum PackVerdict: String, Sendable, CaseIterable {
     case scannerFault = "scanner-fault"
     case unknownSerial = "unknown-serial"
     case mismatch = "lot-or-expiry-mismatch"
+    case stolen
     case recalled
     case alreadyDispensed = "already-dispensed"
     case destroyed
+    case damaged
+    case quarantined
     case expired
     case coldChainBroken = "cold-chain-broken"
     /// Another ledger has its status.
@@ -17,10 +20,16 @@ package enum PackVerdict: String, Sendable, CaseIterable {
 
     /// Of a pack that the ledger knows.
     package init(_ pack: WirePackState, _ lot: WireLotState, nowMs: UInt64) {
-        if lot.recalledMs != 0 {
+        if pack.withdrawn {
+            self = .unknownSerial
+        } else if pack.hold == .stolen {
+            self = .stolen
+        } else if lot.recalledMs != 0 {
             self = .recalled
         } else if pack.status != .active {
             self = pack.status == .dispensed ? .alreadyDispensed : .destroyed
+        } else if pack.isHeld {
+            self = pack.hold == .damaged ? .damaged : .quarantined
         } else if ExpiryDate(day: lot.expiryDay).daysLeft(atMs: nowMs) < 0 {
             self = .expired
         } else {
@@ -33,6 +42,9 @@ package enum PackVerdict: String, Sendable, CaseIterable {
     package var refusal: RefusalReason? {
         switch self {
         case .scannerFault, .unknownSerial, .mismatch: .packUnknown
+        case .stolen: .packStolen
+        case .damaged: .packDamaged
+        case .quarantined: .packQuarantined
         case .recalled: .packRecalled
         case .alreadyDispensed: .packDispensed
         case .destroyed: .packDestroyed
@@ -122,7 +134,9 @@ package struct PackCheck: Sendable {
     package init(_ code: PackCode, _ state: StateOverlay, nowMs: UInt64) throws {
         verdict = .unknownSerial
         self.code = code
-        guard let pack = try state.pack(code.token), let lot = try state.lot(pack.lot) else {
+        guard let pack = try state.pack(code.token), !pack.withdrawn,
+            let lot = try state.lot(pack.lot)
+        else {
             if try !state.isChannel() { try findPrivateLot(state, nowMs: nowMs) }
             return
         }
@@ -252,6 +266,9 @@ package struct PackCheck: Sendable {
         case .unknownSerial:
             "no such pack was commissioned; set it aside as a suspected counterfeit"
         case .mismatch: "the serial number belongs to another lot or expiry; set the pack aside"
+        case .stolen: "the pack was reported stolen; set it aside and tell its manufacturer"
+        case .damaged: "the pack was reported damaged; do not dispense it"
+        case .quarantined: "the pack is in quarantine; do not dispense it until it is released"
         case .recalled: "the manufacturer has recalled this lot; do not dispense the pack"
         case .alreadyDispensed: "a pack with this serial number was handed out; set this one aside"
         case .destroyed: "a pack with this serial number was written off; set this one aside"

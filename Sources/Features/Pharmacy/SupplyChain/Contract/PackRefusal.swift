@@ -24,6 +24,10 @@ extension RefusalReason {
     package static let packDestroyed = RefusalReason("pack-destroyed")
     package static let packExpired = RefusalReason("pack-expired")
     package static let packColdChain = RefusalReason("pack-cold-chain")
+    package static let packStolen = RefusalReason("pack-stolen")
+    package static let packDamaged = RefusalReason("pack-damaged")
+    package static let packQuarantined = RefusalReason("pack-quarantined")
+    package static let packSignedFor = RefusalReason("pack-signed-for")
     package static let packNotHeld = RefusalReason("pack-not-held")
     package static let packInTransit = RefusalReason("pack-in-transit")
     package static let packNotShipped = RefusalReason("pack-not-shipped")
@@ -59,6 +63,10 @@ extension Packs {
         .packDestroyed: "the pack was destroyed",
         .packExpired: "the pack has expired",
         .packColdChain: "the pack's cold chain was broken",
+        .packStolen: "the pack was reported stolen",
+        .packDamaged: "the pack was reported damaged",
+        .packQuarantined: "the pack is in quarantine",
+        .packSignedFor: "another member has signed for it, and must correct its receipt first",
         .packNotHeld: "another member holds it; it must be shipped to you and received first",
         .packInTransit: "it is in transit; the shipment must be received or cancelled first",
         .packNotShipped: "its holder has not shipped it to you",

@@ -230,6 +230,9 @@ extension WirePackState {
                 || atMs <= receivedMs && members.contains(member))
     }
 
+    /// Whether it is stolen, damaged or in quarantine.
+    package var isHeld: Bool { hold != WirePackHold.none }
+
     /// Whether a member may take it out of a frozen channel. What was dispensed or destroyed stays.
     package func canExit(with member: Identifier) -> Bool {
         away.isEmpty && status == .active && Identifier(holder) == member

@@ -9,9 +9,11 @@ package import LedgerCore
 package enum Packs: LedgerContract {
     package static let name = Contracts.Name.packs
     package static let admitsNodes = true
-    package static let versions = 1...channelsVersion
+    package static let versions = 1...factsVersion
     /// Once it is active, commands of any version may have steps between ledgers.
     package static let channelsVersion: UInt32 = 2
+    /// Once it is active, units keep dated facts, which may arrive in any order and be retracted.
+    package static let factsVersion: UInt32 = 3
 
     /// How long a dispense can be undone, in ms: the 10 days of Regulation (EU) 2016/161.
     package static let undoMs = Duration.days(10).ms

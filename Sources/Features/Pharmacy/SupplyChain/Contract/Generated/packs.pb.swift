@@ -28,6 +28,49 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
   typealias Version = _2
 }
 
+/// From version 3.
+package nonisolated enum WirePackHold: SwiftProtobuf.Enum, Swift.CaseIterable {
+  package typealias RawValue = Int
+  case none // = 0
+  case quarantined // = 1
+  case damaged // = 2
+  case stolen // = 3
+  case UNRECOGNIZED(Int)
+
+  package init() {
+    self = .none
+  }
+
+  package init?(rawValue: Int) {
+    switch rawValue {
+    case 0: self = .none
+    case 1: self = .quarantined
+    case 2: self = .damaged
+    case 3: self = .stolen
+    default: self = .UNRECOGNIZED(rawValue)
+    }
+  }
+
+  package var rawValue: Int {
+    switch self {
+    case .none: return 0
+    case .quarantined: return 1
+    case .damaged: return 2
+    case .stolen: return 3
+    case .UNRECOGNIZED(let i): return i
+    }
+  }
+
+  // The compiler won't synthesize support with the UNRECOGNIZED case.
+  package static let allCases: [WirePackHold] = [
+    .none,
+    .quarantined,
+    .damaged,
+    .stolen,
+  ]
+
+}
+
 package nonisolated enum WirePackStatus: SwiftProtobuf.Enum, Swift.CaseIterable {
   package typealias RawValue = Int
   case active // = 0
@@ -310,6 +353,173 @@ package nonisolated struct WireWithdrawPacks: Sendable {
   package init() {}
 }
 
+/// Something that happened to a unit. Its state follows from its facts, in the order of their times.
+package nonisolated struct WirePackFact: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var kind: WirePackFact.Kind = .snapshot
+
+  /// 16 bytes
+  package var event: Data = Data()
+
+  package var atMs: UInt64 = 0
+
+  package var hold: WirePackHold = .none
+
+  /// PACK, UNPACK: the container; SHIP: the recipient; WARM: the product; LEFT: units
+  package var subject: Data = Data()
+
+  /// WARM: from and to of each time outside the product's range
+  package var spans: [UInt64] = []
+
+  /// the contract sets this and what follows
+  package var member: Data = Data()
+
+  /// the unit's fact that was recorded before
+  package var previous: Data = Data()
+
+  package var snapshot: WirePackState {
+    get {_snapshot ?? WirePackState()}
+    set {_snapshot = newValue}
+  }
+  /// Returns true if `snapshot` has been explicitly set.
+  package var hasSnapshot: Bool {self._snapshot != nil}
+  /// Clears the value of `snapshot`. Subsequent reads from it will return its default value.
+  package mutating func clearSnapshot() {self._snapshot = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  /// facts of one time count in this order
+  package nonisolated enum Kind: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+
+    /// the contract's own: the state after a step without a date
+    case snapshot // = 0
+    case receive // = 1
+    case pack // = 2
+    case unpack // = 3
+
+    /// of a container: everything leaves it
+    case empty // = 4
+    case hold // = 5
+    case release // = 6
+    case warm // = 7
+    case dispense // = 8
+    case undo // = 9
+    case destroy // = 10
+    case ship // = 11
+    case cancel // = 12
+
+    /// the member's facts of this event did not happen
+    case retract // = 13
+
+    /// the contract's own: units that a container no longer lists
+    case left // = 14
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .snapshot
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .snapshot
+      case 1: self = .receive
+      case 2: self = .pack
+      case 3: self = .unpack
+      case 4: self = .empty
+      case 5: self = .hold
+      case 6: self = .release
+      case 7: self = .warm
+      case 8: self = .dispense
+      case 9: self = .undo
+      case 10: self = .destroy
+      case 11: self = .ship
+      case 12: self = .cancel
+      case 13: self = .retract
+      case 14: self = .left
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .snapshot: return 0
+      case .receive: return 1
+      case .pack: return 2
+      case .unpack: return 3
+      case .empty: return 4
+      case .hold: return 5
+      case .release: return 6
+      case .warm: return 7
+      case .dispense: return 8
+      case .undo: return 9
+      case .destroy: return 10
+      case .ship: return 11
+      case .cancel: return 12
+      case .retract: return 13
+      case .left: return 14
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [WirePackFact.Kind] = [
+      .snapshot,
+      .receive,
+      .pack,
+      .unpack,
+      .empty,
+      .hold,
+      .release,
+      .warm,
+      .dispense,
+      .undo,
+      .destroy,
+      .ship,
+      .cancel,
+      .retract,
+      .left,
+    ]
+
+  }
+
+  package init() {}
+
+  fileprivate var _snapshot: WirePackState? = nil
+}
+
+package nonisolated struct WireRecordFact: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var fact: WirePackFact {
+    get {_fact ?? WirePackFact()}
+    set {_fact = newValue}
+  }
+  /// Returns true if `fact` has been explicitly set.
+  package var hasFact: Bool {self._fact != nil}
+  /// Clears the value of `fact`. Subsequent reads from it will return its default value.
+  package mutating func clearFact() {self._fact = nil}
+
+  package var units: Data = Data()
+
+  /// PACK: the hash of the container's name, which is made if it is unknown
+  package var newContainer: Data = Data()
+
+  /// refuse a fact that has no effect yet
+  package var strict: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _fact: WirePackFact? = nil
+}
+
 package nonisolated struct WirePackStep: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -439,6 +649,24 @@ package nonisolated struct WirePackStep: Sendable {
     set {step = .cross(newValue)}
   }
 
+  /// from version 3
+  package var record: WireRecordFact {
+    get {
+      if case .record(let v)? = step {return v}
+      return WireRecordFact()
+    }
+    set {step = .record(newValue)}
+  }
+
+  /// likewise; packs
+  package var uncommission: Data {
+    get {
+      if case .uncommission(let v)? = step {return v}
+      return Data()
+    }
+    set {step = .uncommission(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Step: Equatable, Sendable {
@@ -463,6 +691,10 @@ package nonisolated struct WirePackStep: Sendable {
     /// a lot; the only step of its command
     case recall(Data)
     case cross(WireCrossChannel)
+    /// from version 3
+    case record(WireRecordFact)
+    /// likewise; packs
+    case uncommission(Data)
 
   }
 
@@ -639,6 +871,23 @@ package nonisolated struct WirePackState: @unchecked Sendable {
     set {_uniqueStorage()._salt = newValue}
   }
 
+  package var hold: WirePackHold {
+    get {_storage._hold}
+    set {_uniqueStorage()._hold = newValue}
+  }
+
+  /// the last PackFact that was recorded for it
+  package var facts: Data {
+    get {_storage._facts}
+    set {_uniqueStorage()._facts = newValue}
+  }
+
+  /// its commissioning was taken back
+  package var withdrawn: Bool {
+    get {_storage._withdrawn}
+    set {_uniqueStorage()._withdrawn = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -665,6 +914,9 @@ package nonisolated struct WireLotHolding: Sendable {
   package var destroyed: Int64 = 0
 
   package var salt: Data = Data()
+
+  /// stolen, damaged or quarantined
+  package var held: Int64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -820,6 +1072,9 @@ package nonisolated struct WirePackTransfer: Sendable {
 
   package var atMs: UInt64 = 0
 
+  /// packs sent earlier, which were put on hold since
+  package var held: [WirePackGroup] = []
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -828,6 +1083,10 @@ package nonisolated struct WirePackTransfer: Sendable {
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
 
 fileprivate nonisolated let _protobuf_package = "cairn.v1"
+
+nonisolated extension WirePackHold: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0PACK_HOLD_NONE\0\u{1}PACK_HOLD_QUARANTINED\0\u{1}PACK_HOLD_DAMAGED\0\u{1}PACK_HOLD_STOLEN\0")
+}
 
 nonisolated extension WirePackStatus: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0PACK_STATUS_ACTIVE\0\u{1}PACK_STATUS_DISPENSED\0\u{1}PACK_STATUS_DESTROYED\0")
@@ -1297,9 +1556,136 @@ nonisolated extension WireWithdrawPacks: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
+nonisolated extension WirePackFact: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".PackFact"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kind\0\u{1}event\0\u{3}at_ms\0\u{1}hold\0\u{1}subject\0\u{1}spans\0\u{1}member\0\u{1}previous\0\u{1}snapshot\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularEnumField(value: &self.kind) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.event) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.atMs) }()
+      case 4: try { try decoder.decodeSingularEnumField(value: &self.hold) }()
+      case 5: try { try decoder.decodeSingularBytesField(value: &self.subject) }()
+      case 6: try { try decoder.decodeRepeatedUInt64Field(value: &self.spans) }()
+      case 7: try { try decoder.decodeSingularBytesField(value: &self.member) }()
+      case 8: try { try decoder.decodeSingularBytesField(value: &self.previous) }()
+      case 9: try { try decoder.decodeSingularMessageField(value: &self._snapshot) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.kind != .snapshot {
+      try visitor.visitSingularEnumField(value: self.kind, fieldNumber: 1)
+    }
+    if !self.event.isEmpty {
+      try visitor.visitSingularBytesField(value: self.event, fieldNumber: 2)
+    }
+    if self.atMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.atMs, fieldNumber: 3)
+    }
+    if self.hold != .none {
+      try visitor.visitSingularEnumField(value: self.hold, fieldNumber: 4)
+    }
+    if !self.subject.isEmpty {
+      try visitor.visitSingularBytesField(value: self.subject, fieldNumber: 5)
+    }
+    if !self.spans.isEmpty {
+      try visitor.visitPackedUInt64Field(value: self.spans, fieldNumber: 6)
+    }
+    if !self.member.isEmpty {
+      try visitor.visitSingularBytesField(value: self.member, fieldNumber: 7)
+    }
+    if !self.previous.isEmpty {
+      try visitor.visitSingularBytesField(value: self.previous, fieldNumber: 8)
+    }
+    try { if let v = self._snapshot {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WirePackFact, rhs: WirePackFact) -> Bool {
+    if lhs.kind != rhs.kind {return false}
+    if lhs.event != rhs.event {return false}
+    if lhs.atMs != rhs.atMs {return false}
+    if lhs.hold != rhs.hold {return false}
+    if lhs.subject != rhs.subject {return false}
+    if lhs.spans != rhs.spans {return false}
+    if lhs.member != rhs.member {return false}
+    if lhs.previous != rhs.previous {return false}
+    if lhs._snapshot != rhs._snapshot {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WirePackFact.Kind: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0KIND_SNAPSHOT\0\u{1}KIND_RECEIVE\0\u{1}KIND_PACK\0\u{1}KIND_UNPACK\0\u{1}KIND_EMPTY\0\u{1}KIND_HOLD\0\u{1}KIND_RELEASE\0\u{1}KIND_WARM\0\u{1}KIND_DISPENSE\0\u{1}KIND_UNDO\0\u{1}KIND_DESTROY\0\u{1}KIND_SHIP\0\u{1}KIND_CANCEL\0\u{1}KIND_RETRACT\0\u{1}KIND_LEFT\0")
+}
+
+nonisolated extension WireRecordFact: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RecordFact"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}fact\0\u{1}units\0\u{3}new_container\0\u{1}strict\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._fact) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.units) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.newContainer) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.strict) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._fact {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    if !self.units.isEmpty {
+      try visitor.visitSingularBytesField(value: self.units, fieldNumber: 2)
+    }
+    if !self.newContainer.isEmpty {
+      try visitor.visitSingularBytesField(value: self.newContainer, fieldNumber: 3)
+    }
+    if self.strict != false {
+      try visitor.visitSingularBoolField(value: self.strict, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireRecordFact, rhs: WireRecordFact) -> Bool {
+    if lhs._fact != rhs._fact {return false}
+    if lhs.units != rhs.units {return false}
+    if lhs.newContainer != rhs.newContainer {return false}
+    if lhs.strict != rhs.strict {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension WirePackStep: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PackStep"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}register\0\u{3}claim_location\0\u{1}commission\0\u{1}aggregate\0\u{1}disaggregate\0\u{1}ship\0\u{1}receive\0\u{3}cancel_shipping\0\u{1}dispense\0\u{3}undo_dispense\0\u{1}destroy\0\u{3}break_cold_chain\0\u{1}recall\0\u{1}cross\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}register\0\u{3}claim_location\0\u{1}commission\0\u{1}aggregate\0\u{1}disaggregate\0\u{1}ship\0\u{1}receive\0\u{3}cancel_shipping\0\u{1}dispense\0\u{3}undo_dispense\0\u{1}destroy\0\u{3}break_cold_chain\0\u{1}recall\0\u{1}cross\0\u{1}record\0\u{1}uncommission\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1455,6 +1841,27 @@ nonisolated extension WirePackStep: SwiftProtobuf.Message, SwiftProtobuf._Messag
           self.step = .cross(v)
         }
       }()
+      case 16: try {
+        var v: WireRecordFact?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .record(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .record(v)
+        }
+      }()
+      case 17: try {
+        var v: Data?
+        try decoder.decodeSingularBytesField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .uncommission(v)
+        }
+      }()
       default: break
       }
     }
@@ -1524,6 +1931,14 @@ nonisolated extension WirePackStep: SwiftProtobuf.Message, SwiftProtobuf._Messag
     case .cross?: try {
       guard case .cross(let v)? = self.step else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+    }()
+    case .record?: try {
+      guard case .record(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+    }()
+    case .uncommission?: try {
+      guard case .uncommission(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 17)
     }()
     case nil: break
     }
@@ -1695,7 +2110,7 @@ nonisolated extension WireLotRecall: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PackState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lot\0\u{1}holder\0\u{1}status\0\u{3}status_ms\0\u{1}fill\0\u{3}cold_chain_broken\0\u{1}shipment\0\u{1}recipient\0\u{1}parent\0\u{1}children\0\u{3}former_holders\0\u{1}containers\0\u{3}received_ms\0\u{1}away\0\u{1}channels\0\u{1}origin\0\u{1}salt\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lot\0\u{1}holder\0\u{1}status\0\u{3}status_ms\0\u{1}fill\0\u{3}cold_chain_broken\0\u{1}shipment\0\u{1}recipient\0\u{1}parent\0\u{1}children\0\u{3}former_holders\0\u{1}containers\0\u{3}received_ms\0\u{1}away\0\u{1}channels\0\u{1}origin\0\u{1}salt\0\u{1}hold\0\u{1}facts\0\u{1}withdrawn\0")
 
   fileprivate class _StorageClass {
     var _lot: Data = Data()
@@ -1715,6 +2130,9 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
     var _channels: [String] = []
     var _origin: Data = Data()
     var _salt: Data = Data()
+    var _hold: WirePackHold = .none
+    var _facts: Data = Data()
+    var _withdrawn: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1742,6 +2160,9 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
       _channels = source._channels
       _origin = source._origin
       _salt = source._salt
+      _hold = source._hold
+      _facts = source._facts
+      _withdrawn = source._withdrawn
     }
   }
 
@@ -1777,6 +2198,9 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
         case 15: try { try decoder.decodeRepeatedStringField(value: &_storage._channels) }()
         case 16: try { try decoder.decodeSingularBytesField(value: &_storage._origin) }()
         case 17: try { try decoder.decodeSingularBytesField(value: &_storage._salt) }()
+        case 18: try { try decoder.decodeSingularEnumField(value: &_storage._hold) }()
+        case 19: try { try decoder.decodeSingularBytesField(value: &_storage._facts) }()
+        case 20: try { try decoder.decodeSingularBoolField(value: &_storage._withdrawn) }()
         default: break
         }
       }
@@ -1836,6 +2260,15 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
       if !_storage._salt.isEmpty {
         try visitor.visitSingularBytesField(value: _storage._salt, fieldNumber: 17)
       }
+      if _storage._hold != .none {
+        try visitor.visitSingularEnumField(value: _storage._hold, fieldNumber: 18)
+      }
+      if !_storage._facts.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._facts, fieldNumber: 19)
+      }
+      if _storage._withdrawn != false {
+        try visitor.visitSingularBoolField(value: _storage._withdrawn, fieldNumber: 20)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1862,6 +2295,9 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
         if _storage._channels != rhs_storage._channels {return false}
         if _storage._origin != rhs_storage._origin {return false}
         if _storage._salt != rhs_storage._salt {return false}
+        if _storage._hold != rhs_storage._hold {return false}
+        if _storage._facts != rhs_storage._facts {return false}
+        if _storage._withdrawn != rhs_storage._withdrawn {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1873,7 +2309,7 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension WireLotHolding: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".LotHolding"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}available\0\u{3}cold_chain_broken\0\u{1}outgoing\0\u{1}incoming\0\u{1}dispensed\0\u{1}destroyed\0\u{1}salt\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}available\0\u{3}cold_chain_broken\0\u{1}outgoing\0\u{1}incoming\0\u{1}dispensed\0\u{1}destroyed\0\u{1}salt\0\u{1}held\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1888,6 +2324,7 @@ nonisolated extension WireLotHolding: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 5: try { try decoder.decodeSingularInt64Field(value: &self.dispensed) }()
       case 6: try { try decoder.decodeSingularInt64Field(value: &self.destroyed) }()
       case 7: try { try decoder.decodeSingularBytesField(value: &self.salt) }()
+      case 8: try { try decoder.decodeSingularInt64Field(value: &self.held) }()
       default: break
       }
     }
@@ -1915,6 +2352,9 @@ nonisolated extension WireLotHolding: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if !self.salt.isEmpty {
       try visitor.visitSingularBytesField(value: self.salt, fieldNumber: 7)
     }
+    if self.held != 0 {
+      try visitor.visitSingularInt64Field(value: self.held, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1926,6 +2366,7 @@ nonisolated extension WireLotHolding: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.dispensed != rhs.dispensed {return false}
     if lhs.destroyed != rhs.destroyed {return false}
     if lhs.salt != rhs.salt {return false}
+    if lhs.held != rhs.held {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2190,7 +2631,7 @@ nonisolated extension WireLotCopy: SwiftProtobuf.Message, SwiftProtobuf._Message
 
 nonisolated extension WirePackTransfer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PackTransfer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}groups\0\u{1}lots\0\u{1}spoilt\0\u{3}at_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}groups\0\u{1}lots\0\u{1}spoilt\0\u{3}at_ms\0\u{1}held\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2202,6 +2643,7 @@ nonisolated extension WirePackTransfer: SwiftProtobuf.Message, SwiftProtobuf._Me
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.lots) }()
       case 3: try { try decoder.decodeSingularBytesField(value: &self.spoilt) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.atMs) }()
+      case 5: try { try decoder.decodeRepeatedMessageField(value: &self.held) }()
       default: break
       }
     }
@@ -2220,6 +2662,9 @@ nonisolated extension WirePackTransfer: SwiftProtobuf.Message, SwiftProtobuf._Me
     if self.atMs != 0 {
       try visitor.visitSingularUInt64Field(value: self.atMs, fieldNumber: 4)
     }
+    if !self.held.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.held, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2228,6 +2673,7 @@ nonisolated extension WirePackTransfer: SwiftProtobuf.Message, SwiftProtobuf._Me
     if lhs.lots != rhs.lots {return false}
     if lhs.spoilt != rhs.spoilt {return false}
     if lhs.atMs != rhs.atMs {return false}
+    if lhs.held != rhs.held {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
