@@ -67,10 +67,18 @@ struct CaptureCommand: AsyncParsableCommand {
             Output.json(json)
             return job.success
         }
-        let others = [(job.duplicateEvents, "already there"), (job.refusedEvents, "refused")]
+        let others = [
+            (job.appliedEvents ?? 0, "applied"), (job.waitingEvents ?? 0, "waiting"),
+            (job.duplicateEvents, "already there"), (job.refusedEvents, "refused"),
+        ]
         Output.line(
             "\(file): stored \(Counted.text(job.storedEvents, "event"))"
                 + others.filter { $0.0 > 0 }.map { ", \($0.0) \($0.1)" }.joined())
+        for effect in job.effects ?? [] {
+            let result = effect.result == .noEffect ? "no effect" : effect.result.rawValue
+            Output.line(
+                TerminalText.escaped("  eventList[\(effect.event)]: \(result): \(effect.detail)"))
+        }
         for detail in job.errors.map(\.detail) {
             Output.error("error: \(TerminalText.escaped("\(file): \(detail)"))\n")
         }

@@ -81,10 +81,14 @@ struct CaptureDocument {
     }
 
     /// 128 bits of the hash of the canonical form. They are stored, so this must not change.
-    static func identity(of event: JSONView, in context: LinkedDataContext) -> String {
+    static func identity(
+        of event: JSONView, in context: LinkedDataContext, without ignored: String? = nil
+    ) -> String {
         let context = context.applied(to: event)
         var writer = JSONWriter(capacityBytes: event.range.count)
-        Shape.compact(event, to: &writer) { $0 == "@context" ? nil : context.expanded($0) }
+        Shape.compact(event, to: &writer) {
+            $0 == "@context" || $0 == ignored ? nil : context.expanded($0)
+        }
         return Hex.encode(Digest.sha256(writer.bytes).bytes.prefix(16))
     }
 

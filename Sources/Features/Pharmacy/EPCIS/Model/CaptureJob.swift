@@ -22,7 +22,7 @@ package struct CaptureJob: Sendable {
         var text: String { "eventList[\(event)]: \(reason)" }
     }
 
-    /// Errors that a job's record lists; it counts the rest.
+    /// Errors, and effects, that a job's record lists; it counts the rest.
     static let errorsMax = 1_000
 
     /// Its `captureID`.
@@ -36,11 +36,13 @@ package struct CaptureJob: Sendable {
     package internal(set) var duplicates = 0
     /// In the order of the document.
     package internal(set) var errors: [Failure] = []
+    /// What the stored events did, by their places in the document.
+    package internal(set) var effects: [Int: EventEffect] = [:]
 
     /// Whether all events are in the repository.
     package var success: Bool { errors.isEmpty }
 
-    /// As the REST binding has it, with three counts of this server's own.
+    /// As the REST binding has it, with counts and effects of this server's own.
     var document: Document {
         let listed = errors.prefix(Self.errorsMax).map {
             Document.Problem(
@@ -48,11 +50,20 @@ package struct CaptureJob: Sendable {
                 title: $0.isInvalid ? "Invalid event" : "Event refused", detail: $0.text,
                 status: 400)
         }
+        func rank(_ event: (key: Int, value: EventEffect)) -> (Int, Int) {
+            (event.value.result == .waiting ? 0 : event.value.result == .applied ? 2 : 1, event.key)
+        }
+        let reported = effects.sorted { rank($0) < rank($1) }.prefix(Self.errorsMax).map {
+            Document.Effect(event: $0.key, result: $0.value.result, detail: $0.value.detail)
+        }
+        let applied = effects.values.count { $0.result == .applied }
+        let waiting = effects.values.count { $0.result == .waiting }
         return Document(
             captureID: id, createdAt: Instant.format(createdMs),
             finishedAt: Instant.format(finishedMs), running: false, success: success,
             captureErrorBehaviour: behaviour, storedEvents: stored, duplicateEvents: duplicates,
-            refusedEvents: errors.count, errors: listed)
+            refusedEvents: errors.count, errors: listed, appliedEvents: applied,
+            waitingEvents: waiting, effects: reported)
     }
 
     struct Document: Codable {
@@ -61,10 +72,19 @@ package struct CaptureJob: Sendable {
             let status: Int
         }
 
+        struct Effect: Codable {
+            let event: Int
+            let result: EventEffect.Result
+            let detail: String
+        }
+
         let captureID, createdAt, finishedAt: String
         let running, success: Bool
         let captureErrorBehaviour: CaptureErrorBehaviour
         let storedEvents, duplicateEvents, refusedEvents: Int
         let errors: [Problem]
+        /// Jobs from before 0.9.0 have none of these.
+        let appliedEvents, waitingEvents: Int?
+        let effects: [Effect]?
     }
 }

@@ -18,8 +18,11 @@ package struct EPCISEvent: Sendable {
     package var action: String? { json["action"]?.string }
     /// Not unique: an error declaration repeats it, and senders reuse it.
     package var eventID: String? { json["eventID"]?.string }
-    /// A hash of its content, in hexadecimal: the same whenever its document is sent again.
-    package var fingerprint: String { CaptureDocument.identity(of: json, in: LinkedDataContext()) }
+    /// A hash of its content, in hexadecimal: the same whenever its document is sent again,
+    /// and for its error declaration.
+    package var fingerprint: String {
+        CaptureDocument.identity(of: json, in: LinkedDataContext(), without: "errorDeclaration")
+    }
     /// When it happened, in ms since 1970.
     package var eventTimeMs: Int64 { json["eventTime"]?.timeMs ?? 0 }
     /// The CBV short name, such as `shipping`, or a URI of the sender's own.
@@ -32,6 +35,8 @@ package struct EPCISEvent: Sendable {
     package var parent: EPC? { json["parentID"]?.string.map(EPC.init) }
     /// `epcList` or `childEPCs`.
     package var epcs: [EPC] { EPCISEvent.epcs(json["epcList"] ?? json["childEPCs"]) }
+    /// What a transformation used up.
+    package var inputEPCs: [EPC] { EPCISEvent.epcs(json["inputEPCList"]) }
     /// What a transformation made.
     package var outputEPCs: [EPC] { EPCISEvent.epcs(json["outputEPCList"]) }
     /// Where a transfer ends.
@@ -43,6 +48,12 @@ package struct EPCISEvent: Sendable {
     }
     /// Whether it retracts an earlier event with the same content.
     package var isErrorDeclaration: Bool { json["errorDeclaration"] != nil }
+
+    /// The short names in the list `set` or `unset` of its `persistentDisposition`.
+    package func persistentDispositions(_ list: String) -> [String] {
+        json.values(at: ["persistentDisposition", list]).compactMap(\.string)
+            .map(Vocabulary.disposition.shortName)
+    }
 
     /// A text of the instance or lot master data by its name without a namespace: `lotNumber`.
     package func ilmd(_ name: String) -> String? {
@@ -57,10 +68,14 @@ package struct EPCISEvent: Sendable {
         json.values(at: ["sensorElementList"]).flatMap { element in
             let metadata = element["sensorMetadata"]
             return element.values(at: ["sensorReport"]).map { report in
-                let time = report["time"] ?? metadata?["time"] ?? metadata?["endTime"]
+                let instant = report["time"] ?? metadata?["time"]
+                let timeMs = (instant ?? metadata?["endTime"])?.timeMs ?? eventTimeMs
+                let isSummary = report["time"] == nil && (instant == nil || report["value"] == nil)
+                let startMs = isSummary ? metadata?["startTime"]?.timeMs : nil
                 return SensorReading(
                     type: Vocabulary.measurement.shortName(report["type"]?.string ?? ""),
-                    uom: report["uom"]?.string, timeMs: time?.timeMs ?? eventTimeMs,
+                    uom: report["uom"]?.string, startMs: min(startMs ?? timeMs, timeMs),
+                    timeMs: timeMs,
                     values: ["value", "minValue", "maxValue"].compactMap { report[$0]?.numberText },
                     isAlarm: report["exception"]?.string.map(Vocabulary.alert.shortName)
                         == "ALARM_CONDITION")
@@ -79,6 +94,8 @@ package struct SensorReading: Sendable, Hashable {
     package let type: String
     /// A UN/ECE unit code, such as `CEL`.
     package let uom: String?
+    /// When the period began that it sums up; `timeMs` for a single measurement.
+    package let startMs: Int64
     /// The report's own time, else its element's, else the event's.
     package let timeMs: Int64
     /// Those of `value`, `minValue` and `maxValue` that it has, digit for digit.

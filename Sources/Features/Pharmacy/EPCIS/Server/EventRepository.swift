@@ -40,13 +40,21 @@ package final class EventRepository: Sendable {
         var entries = try unknown(document.entries)
         job.duplicates = document.repeated + document.entries.count - entries.count
         for participant in participants where !entries.isEmpty {
-            let refusals = try await participant.admit(
+            let effects = try await participant.admit(
                 entries.map(\.event), behaviour: behaviour, by: caller)
-            job.errors += entries.enumerated().compactMap { position, entry in
-                refusals[position].map { .init(event: entry.index, reason: $0, isInvalid: false) }
+            for (position, effect) in effects {
+                let index = entries[position].index
+                if effect.result == .refused {
+                    job.errors.append(.init(event: index, reason: effect.detail, isInvalid: false))
+                }
+                job.effects[index] = effect.result == .refused ? nil : effect
             }
-            entries = entries.enumerated().filter { refusals[$0.offset] == nil }.map(\.element)
-            if behaviour == .rollback, !job.success { entries = [] }
+            entries = entries.enumerated().filter { effects[$0.offset]?.result != .refused }
+                .map(\.element)
+            if behaviour == .rollback, !job.success {
+                entries = []
+                job.effects = [:]
+            }
         }
         job.errors.sort { $0.event < $1.event }
         let stored = try await commit(entries, document.context, &job, caller, checkedAtMs: seenMs)
@@ -185,10 +193,10 @@ package protocol CaptureParticipant: Sendable {
     /// clients may send it at once. Under `rollback` one refusal stores nothing, so it checks all
     /// events before it acts on any.
     ///
-    /// - Returns: the reason for each refusal, by position in `events`.
+    /// - Returns: the effect or refusal of each, by position in `events`.
     func admit(
         _ events: [EPCISEvent], behaviour: CaptureErrorBehaviour, by caller: Caller
-    ) async throws -> [Int: String]
+    ) async throws -> [Int: EventEffect]
 
     /// Called once events are durable. A crash may prevent the call.
     func captured(_ events: [EPCISEvent], by caller: Caller) async
