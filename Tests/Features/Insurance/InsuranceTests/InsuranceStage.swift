@@ -57,10 +57,20 @@ struct InsuranceStage: Sendable {
     /// Requests a policy and has both parties sign it; gives its id.
     @discardableResult
     func insure(at insurer: Int = 0, plan: String = "silver") async throws -> String {
+        try await insure("41", as: patient, at: insurer, plan: plan, from: "2020-01-01", to: nil)
+    }
+
+    /// The same for any patient and period.
+    @discardableResult
+    func insure(
+        _ patientID: String, as patient: TestPerson, at insurer: Int, plan: String,
+        from start: String, to end: String?
+    ) async throws -> String {
+        let until = end.map { #","end":"\#($0)""# } ?? ""
         let policy = try await clerk.step(
             "/api/v1/policies",
-            #"{"patient":"Patient/41","insurer":"\#(officers[insurer].member.name)","#
-                + #""plan":"\#(plan)","start":"2020-01-01"}"#)
+            #"{"patient":"Patient/\#(patientID)","insurer":"\#(officers[insurer].member.name)","#
+                + #""plan":"\#(plan)","start":"\#(start)"\#(until)}"#)
         let id = try #require(policy.at("id"))
         try await officers[insurer].step("/api/v1/policies/\(id)/issue")
         try await patient.stamp("claims", try #require(Hex.decode(policy.at("signCommand") ?? "")))
@@ -78,6 +88,16 @@ struct InsuranceStage: Sendable {
 
     static func claim(
         _ lines: String..., to insurer: String = "Meridian", use: String = "claim",
+        patient: String = "41", visit: String? = "visit", isSecondary: Bool = false,
+        more: String = ""
+    ) -> String {
+        claim(
+            lines: lines, to: insurer, use: use, patient: patient, visit: visit,
+            isSecondary: isSecondary, more: more)
+    }
+
+    static func claim(
+        lines: [String], to insurer: String = "Meridian", use: String = "claim",
         patient: String = "41", visit: String? = "visit", isSecondary: Bool = false,
         more: String = ""
     ) -> String {
