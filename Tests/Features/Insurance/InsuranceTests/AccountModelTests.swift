@@ -88,7 +88,7 @@ import Testing
                     try await play(seeded, on: stage, story: &story)
                 } catch {
                     story.append("\(error)")
-                    Issue.record("\(story.joined(separator: "\n"))")
+                    Testing.Issue.record("\(story.joined(separator: "\n"))")
                     return
                 }
             }
