@@ -101,18 +101,25 @@ extension DemoCommerce {
             try await layout.client(user)
                 .post("packs/\(verb)?channel=\(lot.channel)", members, key: "\(verb)-\(lot.number)")
         }
+        // The packs must be in their box before its logger's first reading.
+        let shippedHour = -1 - (lot.box?.readings.count ?? 0)
         try await act(
             .supplyOfficer, "commission",
             [
                 "gtin": lot.product.gtin, "lot": lot.number, "expiry": day(lot.expiryDays),
                 "serials": (0..<lot.shipped + DemoLot.kept).map(lot.serial),
+                "time": time(hours: shippedHour - 2),
             ])
         let packs = (0..<lot.shipped).map { code(lot, pack: $0) }
         let goods = lot.box.map { [$0.sscc] } ?? packs
         if let box = lot.box {
-            try await act(.supplyOfficer, "aggregate", ["container": box.sscc, "codes": packs])
+            try await act(
+                .supplyOfficer, "aggregate",
+                ["container": box.sscc, "codes": packs, "time": time(hours: shippedHour - 1)])
         }
-        try await act(.supplyOfficer, "ship", ["codes": goods, "to": lot.recipient.member.name])
+        try await act(
+            .supplyOfficer, "ship",
+            ["codes": goods, "to": lot.recipient.member.name, "time": time(hours: shippedHour)])
         if let box = lot.box {
             let readings = try box.readings.enumerated().map { hour, celsius in
                 JSONObject([

@@ -162,7 +162,7 @@ extension PrescriptionStage {
         try await refuseOvertakenFill(with: codes[5][1], of: Self.gtins[5], handed.count + 2)
 
         // The box returns with what is left in it.
-        try await trade(1, "ship", #"{"codes":["\#(Self.box)"],"to":"Hospital"}"#)
+        try await trade(1, "ship", #"{"codes":["\#(Self.box)"],"to":"Hospital","confirm":true}"#)
         try await net.agree()
         let state = net[0].node.records.state.overlay
         for code in codes.joined() {

@@ -53,6 +53,7 @@ extension PackCommand {
         @Option(help: "YYYY-MM-DD, or YYYY-MM for the last day of a month.") var expiry: String
         @Option(help: "Number of packs that get random serial numbers.") var count: Int?
         @OptionGroup var serials: Codes
+        @OptionGroup var when: When
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
@@ -63,6 +64,7 @@ extension PackCommand {
                 $0.count = count
                 let given = try serials.all()
                 $0.serials = given.isEmpty ? nil : given
+                $0.time = when.time
             }
         }
     }
@@ -73,12 +75,14 @@ extension PackCommand {
 
         @Argument(help: "The SSCC of the container.") var container: String
         @OptionGroup var codes: Codes
+        @OptionGroup var when: When
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
             try change.call(.aggregate) {
                 $0.container = container
                 $0.codes = try codes.all()
+                $0.time = when.time
             }
         }
     }
@@ -88,12 +92,14 @@ extension PackCommand {
 
         @Argument(help: "The SSCC of the container.") var container: String
         @OptionGroup var codes: Codes
+        @OptionGroup var when: When
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
             try change.call(.unpack) {
                 $0.container = container
                 $0.codes = try codes.all()
+                $0.time = when.time
             }
         }
     }
@@ -104,12 +110,17 @@ extension PackCommand {
 
         @OptionGroup var codes: Codes
         @Option(help: "The name, id or registered GLN of the recipient.") var to: String
+        @Flag(help: "Ship packs although they are recalled, expired or on hold.")
+        var confirm = false
+        @OptionGroup var when: When
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
             try change.call(.ship) {
                 $0.codes = try codes.all()
                 $0.to = to
+                $0.confirm = confirm ? true : nil
+                $0.time = when.time
             }
         }
     }
@@ -118,13 +129,16 @@ extension PackCommand {
         static let configuration = PackCommand.configuration(.receive, example: sscc)
 
         @OptionGroup var codes: Codes
-        @Flag(help: "Receive packs although their cold chain is broken.") var confirm = false
+        @Flag(help: "Receive packs although they are on hold or their cold chain is broken.")
+        var confirm = false
+        @OptionGroup var when: When
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
             try change.call(.receive) {
                 $0.setShipmentOrCodes(try codes.all())
                 $0.confirm = confirm ? true : nil
+                $0.time = when.time
             }
         }
     }
@@ -133,10 +147,14 @@ extension PackCommand {
         static let configuration = PackCommand.configuration(.cancel, example: sscc)
 
         @OptionGroup var codes: Codes
+        @OptionGroup var when: When
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
-            try change.call(.cancel) { $0.setShipmentOrCodes(try codes.all()) }
+            try change.call(.cancel) {
+                $0.setShipmentOrCodes(try codes.all())
+                $0.time = when.time
+            }
         }
     }
 
@@ -186,10 +204,67 @@ extension PackCommand {
         static let configuration = PackCommand.configuration(.destroy, example: pack)
 
         @OptionGroup var codes: Codes
+        @OptionGroup var when: When
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
-            try change.call(.destroy) { $0.codes = try codes.all() }
+            try change.call(.destroy) {
+                $0.codes = try codes.all()
+                $0.time = when.time
+            }
+        }
+    }
+
+    struct Hold: RouteCommand {
+        static let configuration = PackCommand.configuration(.hold, example: "\(sscc) --as stolen")
+
+        @OptionGroup var codes: Codes
+        @Option(name: .customLong("as"), help: "stolen, damaged or quarantined.")
+        var condition: String
+        @Option(help: "Why.") var reason: String?
+        @OptionGroup var when: When
+        @OptionGroup var change: Change
+
+        func call() throws -> PrintedCall {
+            try change.call(.hold) {
+                $0.codes = try codes.all()
+                $0.condition = condition
+                $0.reason = reason
+                $0.time = when.time
+            }
+        }
+    }
+
+    struct Release: RouteCommand {
+        static let configuration = PackCommand.configuration(.release, example: sscc)
+
+        @OptionGroup var codes: Codes
+        @Option(help: "Why.") var reason: String?
+        @OptionGroup var when: When
+        @OptionGroup var change: Change
+
+        func call() throws -> PrintedCall {
+            try change.call(.release) {
+                $0.codes = try codes.all()
+                $0.reason = reason
+                $0.time = when.time
+            }
+        }
+    }
+
+    struct Correct: RouteCommand {
+        static let configuration = PackCommand.configuration(
+            .correct, example: "EVENT --reason 'Scanned the wrong case'")
+
+        @Argument(help: "The event's key, from `cairn pack events`.") var event: String
+        @Option(help: "What was wrong.") var reason: String
+        @OptionGroup var change: Change
+
+        func call() throws -> PrintedCall {
+            try change.call(.correct) {
+                $0.event = event
+                $0.reason = reason
+            }
         }
     }
 

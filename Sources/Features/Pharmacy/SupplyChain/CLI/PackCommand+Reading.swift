@@ -61,7 +61,8 @@ extension PackCommand {
                 let warnings = ($0.outdatedChannels ?? []).map(PackRoutes.Stock.warning)
                 let lines = $0.lots.map { lot in
                     let others = [
-                        (lot.blocked, "unusable"), (lot.incoming, "incoming"),
+                        (lot.blocked, "unusable"), (lot.held, "of these on hold"),
+                        (lot.incoming, "incoming"),
                         (lot.outgoing, "outgoing"),
                         (lot.dispensed, "dispensed"), (lot.destroyed, "destroyed"),
                     ].filter { $0.0 > 0 }.map { ", \($0.0) \($0.1)" }
@@ -71,6 +72,20 @@ extension PackCommand {
                         + (lot.channel.map { "  on the channel \($0)" } ?? "")
                 }
                 return lines + warnings
+            }
+        }
+    }
+
+    struct Events: RouteCommand {
+        static let configuration = CommandConfiguration(
+            "pack events", "List this member's waiting and latest events, with their effects.",
+            examples: "095212340000000013")
+
+        @Argument(help: "Only those that name this pack or container.") var code: String?
+
+        func call() throws -> PrintedCall {
+            try PackRoutes.events.call(query: ["code": code]).printing(nothing: "no events") {
+                $0.events.map { "\($0.time)  \($0.stepWords)  \($0.effect.words)  \($0.key)" }
             }
         }
     }

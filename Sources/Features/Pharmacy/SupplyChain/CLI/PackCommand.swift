@@ -19,10 +19,12 @@ struct PackCommand: AsyncParsableCommand {
 
             """, examples: "verify '(01)09521234543213(21)S1(10)L7(17)300600'", "stock",
         subcommands: [
-            Verify.self, Trace.command, Stock.command, Shipments.command, Register.command,
+            Verify.self, Trace.command, Stock.command, Shipments.command, Events.command,
+            Register.command,
             Location.command, Commission.command, Aggregate.command, Unpack.command, Ship.command,
             Receive.command, Cancel.command, Measure.command, Dispense.command, Undo.command,
-            Destroy.command, Recall.command, Move.command, Exit.command,
+            Destroy.command, Hold.command, Release.command, Correct.command,
+            Recall.command, Move.command, Exit.command,
         ])
 
     func validate() throws { try RepeatedOptions.refuse() }
@@ -50,6 +52,12 @@ struct PackCommand: AsyncParsableCommand {
             }.withRetryHint(
                 "repeat the command with --idempotency-key \(key), which changes nothing twice")
         }
+    }
+
+    /// What the subcommands take that can be recorded late.
+    struct When: ParsableArguments {
+        @Option(help: "When it happened, such as 2027-03-01T14:00:00Z. (default: now)")
+        var time: String?
     }
 
     /// Codes or serial numbers from the command line and from a file.

@@ -119,7 +119,7 @@ extension SupplyChain {
     {
         var parents: [String: String] = [:]
         var steps = [Journey.Step]()
-        var readings = [Journey.Reading]()
+        var stays = [(fromMs: Int64.min, chain: [pack])]
         func chain() -> [String] {
             Array(sequence(first: pack) { parents[$0] }.prefix(containersMax))
         }
@@ -146,7 +146,18 @@ extension SupplyChain {
                 Journey.Step(
                     time: Instant.format(event.timeMs), member: member, step: event.step,
                     container: container.map { EPC($0).label }))
-            readings += event.readings.filter { Instant.parse($0.time) != nil }
+            if chain() != before { stays.append((fromMs: event.timeMs, chain: chain())) }
+        }
+        // Loggers are read late, so a reading counts by its own time.
+        let readings = events.flatMap { _, event -> [Journey.Reading] in
+            let isOfListed = event.action == "DELETE" && !event.isAboutAll
+            let measured = event.listed + (isOfListed ? [] : event.parent.map { [$0] } ?? [])
+            return event.readings.filter { reading in
+                guard let ms = Instant.parse(reading.time) else { return false }
+                let until = stays.last { $0.fromMs < ms }?.chain ?? []
+                let since = stays.last { $0.fromMs <= ms }?.chain ?? []
+                return (until + since).contains(where: measured.contains)
+            }
         }
         return (steps, readings.sorted { $0.time < $1.time })
     }
@@ -217,8 +228,8 @@ extension SupplyChain {
         let wanted = Set(uris.map(EPC.init))
         var room = SupplyChain.journeyReadingsMax
         let channels = shared(with: asker).map(\.name)
-        return events.filter { !$0.isErrorDeclaration && channels.contains($0.channel) }.map {
-            event in
+        let shown = try await standing(events.filter { channels.contains($0.channel) })
+        return shown.map { event in
             let listed = event.epcs + event.outputEPCs
             let readings = event.readings.flatMap { reading in
                 reading.temperatures.map {
@@ -238,8 +249,10 @@ extension SupplyChain {
 
 extension Journey.Step {
     /// Such as "packing, (00)…", in lower case.
-    var words: String {
-        let name = step == EventPlan.undoStep ? "dispense undone" : step.replacing("_", with: " ")
-        return name + (container.map { ", \($0)" } ?? "")
+    var words: String { Self.words(for: step) + (container.map { ", \($0)" } ?? "") }
+
+    /// A business step in plain words.
+    static func words(for step: String) -> String {
+        step == EventPlan.undoStep ? "dispense undone" : step.replacing("_", with: " ")
     }
 }

@@ -8,7 +8,10 @@ extension NodeError {
         .packColdChain: "set the pack aside, and return it or write it off",
         .packExpired: "set the pack aside, and return it or write it off",
         .packRecalled: "set the lot's packs aside; a recall cannot be withdrawn",
-        .packDestroyed: "set it aside; a write-off cannot be undone",
+        .packDestroyed: "set it aside; if the write-off was a mistake, correct that event",
+        .packStolen: "set the pack aside; whoever reported it can correct a mistake",
+        .packDamaged: "set the pack aside, and return it or write it off",
+        .packQuarantined: "set the pack aside until its holder releases it",
         .packNotShipped: "`cairn pack shipments` lists what is in transit",
     ]
 
@@ -33,21 +36,25 @@ extension NodeError {
     /// An event's refusal, of which a capture job keeps only the words.
     init(refusedEvent words: String) {
         let known = Self.packHints.first { Packs.explain($0.key).map(words.hasSuffix) == true }
-        let isDoubt = words.hasSuffix(EventPlan.implausibleEnding)
-        self.init(
-            .conflict, words,
-            hint: isDoubt ? "if the reading is right, \(Self.confirming)" : known?.value)
+        var hint = known?.value
+        if words.hasSuffix(EventPlan.implausibleEnding) {
+            hint = "if the reading is right, \(Self.confirming)"
+        } else if words.hasSuffix(EventPlan.unfitEnding) {
+            hint = "to ship them anyway, as for a return, \(Self.confirming)"
+        }
+        self.init(.conflict, words, hint: hint)
     }
 
-    /// The warning before packs with a broken cold chain are received.
-    init(receiving warm: [ShipmentContent]) {
-        let lots = warm.map {
-            "\($0.coldChainBroken) of \(Counted.text($0.packs, "pack")) of \($0.title)"
+    /// The warning before packs are received that are on hold or have a broken cold chain.
+    init(receiving unfit: [ShipmentContent]) {
+        let faults = unfit.flatMap { lot in
+            lot.faults.map {
+                "\($0.words) \($0.packs) of \(Counted.text(lot.packs, "pack")) of \(lot.title)"
+            }
         }
         self.init(
             .conflict,
-            "the cold chain is broken for \(lots.joined(separator: "; ")); "
-                + "such packs cannot be dispensed",
+            "\(faults.joined(separator: "; ")); such packs cannot be dispensed",
             hint:
                 "refuse the shipment with `cairn pack cancel`, or \(Self.confirming) to receive it")
     }

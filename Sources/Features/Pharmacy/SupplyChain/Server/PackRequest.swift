@@ -7,10 +7,16 @@ enum PackAction: String, Sendable, CaseIterable {
     case register = "products"
     case location = "locations"
     case commission, aggregate, unpack, ship, receive, cancel, temperature, dispense, undo, destroy
-    case recall, move, exit
+    case hold, release, correct, recall, move, exit
 
     /// Whether it holds for all channels, and so runs on main.
     var isNetworkWide: Bool { [.register, .location, .recall].contains(self) }
+
+    /// Whether it can be recorded for an earlier time. A pack must be fit when it is dispensed.
+    var takesTime: Bool {
+        [.commission, .aggregate, .unpack, .ship, .receive, .cancel, .destroy, .hold, .release]
+            .contains(self)
+    }
 
     var roles: Set<Role> {
         switch self {
@@ -19,6 +25,14 @@ enum PackAction: String, Sendable, CaseIterable {
         default: SupplyChainFeature.staff
         }
     }
+}
+
+/// Why packs are put on hold.
+enum PackCondition: String, Sendable, CaseIterable {
+    case quarantined, damaged, stolen
+
+    /// CBV has no word for quarantine.
+    var disposition: String { self == .quarantined ? "non_sellable_other" : rawValue }
 }
 
 /// The arguments of an action. Each reads those that it needs.
@@ -36,7 +50,13 @@ struct PackRequest: Codable, Sendable {
     var code: String?
     var count: Int?
     var readings: [Reading]?
-    /// Goes ahead with a warm shipment or an implausible reading.
+    /// The instant at which it happened; now if there is none.
+    var time: String?
+    /// A `PackCondition`.
+    var condition: String?
+    /// The key of the event to correct.
+    var event: String?
+    /// Goes ahead with a shipment of unfit packs, or an implausible reading.
     var confirm: Bool?
 
     /// Packs in one request: as many as one step of the contract names.
@@ -96,11 +116,13 @@ enum PackRoutes {
         }
     }
     struct Shipments: Codable { let shipments: [ShipmentLine] }
+    struct Events: Codable { let events: [EventLine] }
 
     static let verify = Route<Code, Verification>(.post, "/api/v1/packs/verify")
     static let journey = Route<NoBody, Journey>(.get, "/api/v1/packs/journey")
     static let stock = Route<NoBody, Stock>(.get, "/api/v1/packs/stock")
     static let shipments = Route<NoBody, Shipments>(.get, "/api/v1/packs/shipments")
+    static let events = Route<NoBody, Events>(.get, "/api/v1/packs/events")
 
     static func perform(_ action: PackAction) -> Route<PackRequest, PackOutcome> {
         Route(.post, "/api/v1/packs/\(action.rawValue)")

@@ -13,6 +13,9 @@ extension SupplyChain {
         try requireActive()
         try records.requireOnline()
         try await repository.requireAuthor(caller)
+        guard request.time == nil || action.takesTime else {
+            throw NodeError(.badRequest, "\(action) takes no time")
+        }
         var random = SystemRandomNumberGenerator()
         // Keyed, so that serial numbers cannot be guessed from a client's key.
         let secret = key.flatMap {
@@ -36,7 +39,7 @@ extension SupplyChain {
 }
 
 /// One action in progress.
-private struct ActionRun {
+struct ActionRun {
     let service: SupplyChain
     let request: PackRequest
     let caller: Caller
@@ -65,6 +68,9 @@ private struct ActionRun {
         case .destroy:
             try await observe(
                 units(), "destroyed", step: "destroying", "destroyed", action: "DELETE")
+        case .hold: try await hold()
+        case .release: try await release()
+        case .correct: try await correct()
         case .recall: try await recall()
         case .move: try await move()
         case .exit: try await service.exit()
@@ -181,6 +187,7 @@ private struct ActionRun {
         let text = try request.required(\.container, "container")
         let isNew = if case .container = try TradeUnit(text) { isAdding } else { false }
         let parent = isNew ? EPC(try TradeUnit(text).uri) : try unit(text).epc
+        let container = try EventPlan.Unit(parent, service.overlay)
         let children = isAdding || !request.allCodes.isEmpty ? try units() : []
         // EPCIS says "all children" with an empty list.
         let fields = JSONObject([
@@ -191,7 +198,8 @@ private struct ActionRun {
             isAdding
                 ? "packed \(what) into \(parent.label)" : "unpacked \(what) from \(parent.label)",
             type: "AggregationEvent", action: isAdding ? "ADD" : "DELETE",
-            step: isAdding ? "packing" : "unpacking", "in_progress", fields)
+            step: isAdding ? "packing" : "unpacking", "in_progress", fields,
+            about: children + (container.map { [$0] } ?? []))
     }
 
     private func ship() async throws -> PackOutcome {
@@ -214,6 +222,7 @@ private struct ActionRun {
             JSONObject([
                 "sourceList": party("source", service.member),
                 "destinationList": party("destination", recipient),
+                EventPlan.confirmedKey: request.confirm,
             ]))
         let state = service.overlay
         outcome.shipment = try units.last.flatMap { try state.pack($0.token) }
@@ -231,7 +240,7 @@ private struct ActionRun {
         let warns = isReceiving && request.confirm != true
         guard let text = request.shipment else {
             let units = try units()
-            if warns { try await service.requireColdChain(of: units) }
+            if warns { try await service.requireFit(arriving: units) }
             return try await observe(units, verb, step: step, disposition)
         }
         guard request.allCodes.isEmpty else {
@@ -267,10 +276,9 @@ private struct ActionRun {
             throw NodeError(
                 .conflict, "only \(try service.name(of: parties[0])) can receive this shipment")
         }
-        if warns { try await service.requireColdChain(of: units) }
+        if warns { try await service.requireFit(arriving: units) }
         try await service.write(manifest, by: caller)
-        let run = ActionRun(
-            service: service, request: request, caller: caller, seed: "\(step) \(id)")
+        let run = try await seeded("\(step) \(id)")
         var outcome = try await run.observe(units, verb, step: step, disposition)
         outcome.shipment = "\(id)"
         return outcome
@@ -305,86 +313,50 @@ private struct ActionRun {
         return outcome
     }
 
+    private func hold() async throws -> PackOutcome {
+        guard let condition = request.condition.flatMap(PackCondition.init(rawValue:)) else {
+            throw NodeError(.badRequest, "condition must be stolen, damaged or quarantined")
+        }
+        var outcome = try await observe(
+            units(), "marked", step: "holding", condition.disposition, reasonField())
+        outcome.summary += " as \(condition.rawValue)"
+        return outcome
+    }
+
+    private func release() async throws -> PackOutcome {
+        let units = try units()
+        var outcome = try await observe(
+            units, "ended the quarantine of", step: "inspecting", "active", reasonField())
+        let held = try service.overlay.contents(of: units.map(\.token)).count {
+            !$0.1.lot.isEmpty && $0.1.isHeld
+        }
+        if held > 0 {
+            outcome.summary +=
+                "; still on hold: \(Counted.text(held, "pack")); only a correction takes back a "
+                + "report of theft or damage"
+        }
+        return outcome
+    }
+
+    private func correct() async throws -> PackOutcome {
+        let effect = try await service.correct(
+            request.required(\.event, "event"), reason: request.required(\.reason, "reason"),
+            by: caller)
+        if effect.result == .refused { throw NodeError(refusedEvent: effect.detail) }
+        return PackOutcome(summary: "declared the event an error; \(effect.words)")
+    }
+
+    private func reasonField() throws -> JSONObject {
+        let reason = try request.reason.map { _ in try request.required(\.reason, "reason") }
+        return JSONObject([EventPlan.reasonKey: reason])
+    }
+
     private func recall() async throws -> PackOutcome {
         let lot = try ownLot()
         let uri = TradeUnit.lot(gtin: lot.gtin, number: lot.number).uri
         var fields = JSONObject(["quantityList": [JSONObject(["epcClass": uri])]])
-        if request.reason != nil {
-            fields.add(EventPlan.reasonKey, try request.required(\.reason, "reason"))
-        }
+        fields.add(contentsOf: try reasonField())
         return try await capture(
             "recalled lot \(lot.number) of GTIN \(lot.gtin)", step: "holding", "recalled", fields)
-    }
-
-    private func observe(
-        _ units: [EventPlan.Unit], _ verb: String, step: String, _ disposition: String?,
-        action: String = "OBSERVE", _ more: JSONObject = JSONObject([:])
-    ) async throws -> PackOutcome {
-        var fields = JSONObject(["epcList": units.map(\.epc.uri)])
-        fields.add(contentsOf: more)
-        return try await capture(
-            "\(verb) \(counted(units))", action: action, step: step, disposition, fields)
-    }
-
-    private func capture(
-        _ summary: String, type: String = "ObjectEvent", action: String = "OBSERVE", step: String,
-        _ disposition: String?, _ fields: JSONObject
-    ) async throws -> PackOutcome {
-        let id =
-            "\(EventPlan.ownEventPrefix)\(PackToken.hash("event-id", "\(service.member) \(seed)"))"
-        let outcome = PackOutcome(summary: summary, eventID: id)
-        let turn = await service.records.turns.take([id])
-        defer { turn.end() }
-        guard try await service.repository.events(matching: [("EQ_eventID", id)], limit: 1).isEmpty
-        else { return outcome }
-        var event = JSONObject([
-            "type": type, "eventID": id,
-            "eventTime": Instant.format(Int64(clamping: service.records.clock())),
-            "eventTimeZoneOffset": "+00:00", "action": action, "bizStep": step,
-            "disposition": disposition, EPCISEvent.channelKey: service.channelName,
-        ])
-        event.add(contentsOf: fields)
-        let job = try await service.repository.capture(event.bytes, by: caller)
-        if let failure = job.errors.first { throw NodeError(refusedEvent: failure.reason) }
-        return outcome
-    }
-
-    // MARK: Codes
-
-    private func units() throws -> [EventPlan.Unit] {
-        let codes = request.allCodes
-        guard (1...PackRequest.packsMax).contains(codes.count) else {
-            throw NodeError(.badRequest, "give 1 to \(PackRequest.packsMax) codes")
-        }
-        var seen = Set<Identifier>()
-        return try codes.map(unit).filter { seen.insert($0.token).inserted }
-    }
-
-    /// The container or pack of a code whose lot and expiry are the ledger's.
-    private func unit(_ text: String) throws -> EventPlan.Unit {
-        let state = service.overlay
-        if text.utf8.count == 18 || (try? PackCode(text)) == nil,
-            let named = try? TradeUnit(text), case .container(let sscc) = named
-        {
-            guard let unit = try EventPlan.Unit(.sscc(sscc), state) else {
-                try service.requireNotElsewhere([.sscc(sscc)])
-                throw NodeError(.notFound, "nothing was packed into the container (00)\(sscc)")
-            }
-            return unit
-        }
-        if text.utf8.count == 18, text.allSatisfy(\.isNumber) { _ = try GS1.sscc(text) }
-        let check = try PackCheck(scan: text, state, nowMs: service.records.clock())
-        let epc = EPC.sgtin(gtin: check.code.gtin, serial: check.code.serial)
-        guard let pack = check.pack else {
-            if try state.pack(check.code.token) == nil { try service.requireNotElsewhere([epc]) }
-            throw NodeError(.conflict, "\(epc.label): \(try service.locate(text).check.sentence)")
-        }
-        return EventPlan.Unit(epc: epc, token: check.code.token, state: pack)
-    }
-
-    private func counted(_ units: [EventPlan.Unit]) -> String {
-        let containers = units.count { $0.state.lot.isEmpty }
-        return [(containers, "container"), (units.count - containers, "pack")].filter { $0.0 > 0 }
-            .map(Counted.text).joined(separator: " and ")
     }
 }

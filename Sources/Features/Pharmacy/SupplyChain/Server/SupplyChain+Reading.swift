@@ -38,8 +38,10 @@ struct StockLine: Codable, Sendable {
     let recallReason: String?
     /// Packs that can be dispensed or sold.
     let available: Int64
-    /// Packs on the shelf that cannot: recalled, expired, or with a broken cold chain.
+    /// Packs that cannot: recalled, expired, on hold, or with a broken cold chain.
     let blocked: Int64
+    /// Stolen, damaged or in quarantine.
+    let held: Int64
     let coldChainBroken, incoming, outgoing, dispensed, destroyed: Int64
     /// `blocked` and `destroyed`.
     let wasted: Int64
@@ -117,7 +119,9 @@ extension SupplyChain {
                 var holding = try overlay.holding(token, of: member)
             else { continue }
             for pack in unreported[token] ?? [] {
-                if pack.coldChainBroken {
+                if pack.isHeld {
+                    holding.held -= 1
+                } else if pack.coldChainBroken {
                     holding.coldChainBroken -= 1
                 } else {
                     holding.available -= 1
@@ -129,6 +133,7 @@ extension SupplyChain {
                 if holding.dispensed + holding.destroyed == 0, lot.recalledMs == 0 { continue }
                 holding.available = 0
                 holding.coldChainBroken = 0
+                holding.held = 0
                 holding.incoming = 0
                 holding.outgoing = 0
             }
@@ -140,12 +145,12 @@ extension SupplyChain {
             let expiry = ExpiryDate(day: state.expiryDay)
             let status = status(of: state)
             let usable = status == .recalled || status == .expired ? 0 : holding.available
-            let blocked = holding.available - usable + holding.coldChainBroken
+            let blocked = holding.available - usable + holding.coldChainBroken + holding.held
             return StockLine(
                 gtin: lot?.gtin, product: lot.flatMap { names[$0.gtin] }, lot: lot?.number,
                 expiry: "\(expiry)", status: status,
                 recallReason: status == .recalled ? lot?.recallReason : nil, available: usable,
-                blocked: blocked, coldChainBroken: holding.coldChainBroken,
+                blocked: blocked, held: holding.held, coldChainBroken: holding.coldChainBroken,
                 incoming: holding.incoming, outgoing: holding.outgoing,
                 dispensed: holding.dispensed,
                 destroyed: holding.destroyed, wasted: blocked + holding.destroyed,

@@ -26,15 +26,23 @@ struct ShipmentContent: Codable, Sendable {
     let gtin, product, lot: String?
     let expiry: String
     let status: StockLine.Status
-    let packs, coldChainBroken: Int
+    let packs, coldChainBroken, stolen, damaged, quarantined: Int
 
     var title: String { "\(product ?? gtin ?? "Unnamed product"), lot \(lot ?? "unknown")" }
 
     var words: String { "\(packs) × \(title), expiry \(expiry)" }
 
+    /// What is wrong with some of its packs, in words that a number follows.
+    var faults: [(words: String, packs: Int)] {
+        let all: [(words: String, packs: Int)] = [
+            ("reported stolen:", stolen), ("reported damaged:", damaged),
+            ("in quarantine:", quarantined), ("cold chain broken for", coldChainBroken),
+        ]
+        return all.filter { $0.packs > 0 }
+    }
+
     var warnings: [String] {
-        let broken = "cold chain broken for \(Counted.text(coldChainBroken, "pack"))"
-        return (coldChainBroken > 0 ? [broken] : [])
+        faults.map { "\($0.words) \(Counted.text($0.packs, "pack"))" }
             + (status == .inDate ? [] : [status.rawValue.replacing("-", with: " ")])
     }
 }
@@ -79,11 +87,11 @@ extension SupplyChain {
         return lines.sorted { $0.shippedAt < $1.shippedAt }
     }
 
-    /// Asks for a confirmation if a pack that is on its way here has a broken cold chain.
-    func requireColdChain(of units: [EventPlan.Unit]) async throws {
+    /// Asks for a confirmation if a pack that is on its way here is on hold, or was too warm or cold.
+    func requireFit(arriving units: [EventPlan.Unit]) async throws {
         let arriving = units.filter { Identifier($0.state.recipient) == member }
-        let warm = try await contents(of: arriving).filter { $0.coldChainBroken > 0 }
-        guard warm.isEmpty else { throw NodeError(receiving: warm) }
+        let unfit = try await contents(of: arriving).filter { !$0.faults.isEmpty }
+        guard unfit.isEmpty else { throw NodeError(receiving: unfit) }
     }
 
     private func contents(of units: [EventPlan.Unit]) async throws -> [ShipmentContent] {
@@ -103,7 +111,10 @@ extension SupplyChain {
                     gtin: lots[token]?.gtin, product: lots[token].flatMap { names[$0.gtin] },
                     lot: lots[token]?.number, expiry: "\(ExpiryDate(day: entry.expiryDay))",
                     status: status(of: entry), packs: packs.count,
-                    coldChainBroken: packs.count { $0.coldChainBroken })
+                    coldChainBroken: packs.count { $0.coldChainBroken },
+                    stolen: packs.count { $0.hold == .stolen },
+                    damaged: packs.count { $0.hold == .damaged },
+                    quarantined: packs.count { $0.hold == .quarantined })
             }
         }.sorted { $0.title < $1.title }
     }

@@ -17,6 +17,9 @@ extension PackAction {
         case .dispense: "Dispense packs without a prescription."
         case .undo: "Return packs to stock that were dispensed within 10 days."
         case .destroy: "Write off packs or containers as destroyed."
+        case .hold: "Mark packs or containers as stolen, damaged or quarantined."
+        case .release: "End the quarantine of packs or containers."
+        case .correct: "Declare an event an error, and take back its effect."
         case .recall: "Recall a lot and notify its holders."
         case .move: "Move packs or containers from main into a private channel, or back."
         case .exit: "Take the packs of a private channel that has stopped back to main."
@@ -28,9 +31,10 @@ extension PackAction {
             name: "Idempotency-Key",
             summary: "Repeating a request with its key changes nothing more.",
             schema: APISchema.string)
+        let time: [(String, JSONSchema)] = takesTime ? [("time?", APISchema.string)] : []
         return APIOperation(
             summary: summary, query: [PackRoutes.channel], headers: [key],
-            body: [(APIOperation.json, APISchema.object(fields))],
+            body: [(APIOperation.json, APISchema.object(fields + time))],
             answers: [(200, [(APIOperation.json, APISchema.of(PackOutcome.self))])],
             problems: [404, 409, 413, 422, 429, 503, 507])
     }
@@ -52,13 +56,17 @@ extension PackAction {
             ]
         case .aggregate: [("container", text), ("codes", texts)]
         case .unpack: [("container", text), ("codes?", texts)]
-        case .ship, .move: [("codes", texts), ("to", text)]
+        case .ship: [("codes", texts), ("to", text), confirm]
+        case .move: [("codes", texts), ("to", text)]
         case .exit: []
         case .receive: [("shipment?", APISchema.id), ("codes?", texts), confirm]
         case .cancel: [("shipment?", APISchema.id), ("codes?", texts)]
         case .temperature:
             [("codes", texts), ("readings", APISchema.of([PackRequest.Reading].self)), confirm]
         case .dispense, .undo, .destroy: [("codes", texts)]
+        case .hold: [("codes", texts), ("condition", text), ("reason?", text)]
+        case .release: [("codes", texts), ("reason?", text)]
+        case .correct: [("event", text), ("reason", text)]
         case .recall: [("gtin", text), ("lot", text), ("reason?", text)]
         }
     }

@@ -19,6 +19,9 @@ extension PackAction {
         case .dispense: "Dispense without a prescription"
         case .undo: "Undo dispense"
         case .destroy: "Write off as destroyed"
+        case .hold: "Put on hold"
+        case .release: "Release from quarantine"
+        case .correct: "Correct an event"
         case .recall: "Recall a lot"
         case .move: "Move to another channel"
         case .exit: "Exit from a stopped channel"
@@ -60,6 +63,22 @@ extension PackAction {
         case .temperature:
             return [codes(), Field("celsius", "Temperature", degrees, isRequired: true)]
         case .dispense, .undo, .destroy: return [codes()]
+        case .hold:
+            let conditions = PackCondition.allCases.map {
+                (value: $0.rawValue, label: $0.rawValue.prefix(1).uppercased() + $0.rawValue.dropFirst())
+            }
+            return [
+                codes(), Field("condition", "The packs are", .radio(conditions), isRequired: true),
+                Field("reason", "Reason"),
+            ]
+        case .release: return [codes(), Field("reason", "Reason")]
+        case .correct:
+            return [
+                Field("event", "", .hidden),
+                Field(
+                    "reason", "What was wrong", isRequired: true,
+                    hint: "The event stays on record. Afterwards, enter what really happened."),
+            ]
         case .recall:
             return [
                 gtin, lot,
@@ -86,6 +105,9 @@ extension PackRequest {
         to = values["to"]
         shipment = values["shipment"]
         reason = values["reason"]
+        time = values["time"]
+        condition = values["condition"]
+        event = values["event"]
         minCelsius = degrees("min")
         maxCelsius = degrees("max")
         count = values["count"].flatMap { Int($0) }
@@ -118,16 +140,22 @@ extension PackPages {
             $0.isMain != service.ledger.isMain
         }
         .map { (value: $0.name, label: $0.name) }
-        let fields = action.fields(partners: partners, channels: targets).map { field in
+        let time = Field("time", "When it happened", .dateTime, hint: "Leave empty for now.")
+        let all =
+            action.fields(partners: partners, channels: targets) + (action.takesTime ? [time] : [])
+        let fields = all.map { field in
             var field = field
             field.initial = given.first { $0.name == field.name }?.value ?? ""
             return field
         }
-        let form = Form(
+        var form = Form(
             action.title + (channel.map { " (\($0))" } ?? ""), action: action.path(on: channel),
             fields: fields, button: action.title,
             cancel: Self.link("/packs/stock", on: channel))
-        return try await answer(form: form) { values in
+        if action == .correct, let key = given.first(where: { $0.name == "event" })?.value {
+            form.introduction = try await introduction(correcting: key)
+        }
+        return try await answer(form: form) { [form] values in
             var request = PackRequest(values)
             func perform() async throws -> Response {
                 let outcome = try await service.perform(
@@ -183,7 +211,8 @@ extension HTML {
             "p", [("class", "lead"), ("role", "status")], ConsolePage.sentence(outcome.summary))
         element("p", [("class", "buttons")]) { html in
             html.linkButton("Stock", PackPages.link("/packs/stock", on: channel), isPrimary: true)
-            html.linkButton("Enter another", action.path(on: channel))
+            html.linkButton("Events", "/packs/events")
+            if action != .correct { html.linkButton("Enter another", action.path(on: channel)) }
         }
         guard let codes = outcome.codes else { return }
         section("Codes to print", id: "codes") {

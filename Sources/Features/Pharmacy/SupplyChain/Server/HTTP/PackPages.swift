@@ -20,23 +20,7 @@ struct PackPages: RouteHandler {
             }
         }
         return await page(title: "Verify a pack") { html in
-            html.styleSheet("packs.css")
-            html.element("form", [("class", "scan"), ("method", "get"), ("action", "/packs")]) {
-                html in
-                html.element("label", [("for", "code")], "DataMatrix code or Digital Link")
-                html.void(
-                    "input",
-                    [
-                        ("id", "code"), ("name", "code"), ("autofocus", ""),
-                        ("autocomplete", "off"),
-                        ("spellcheck", "false"), ("placeholder", "(01)…(21)…(10)…(17)…"),
-                    ])
-                html.element("button", [("class", "first")], "Verify")
-            }
-            if let problem {
-                html.element(
-                    "p", [("class", "alert"), ("role", "alert")], ConsolePage.sentence(problem))
-            }
+            html.scanner("/packs", button: "Verify", problem: problem)
             guard let answer else { return }
             html.verification(answer)
             html.actions(on: answer, for: caller)
@@ -71,6 +55,24 @@ struct PackPages: RouteHandler {
 }
 
 extension HTML {
+    /// A box for a code, with what was wrong with the last one.
+    mutating func scanner(_ path: String, button: String, problem: String?) {
+        styleSheet("packs.css")
+        element("form", [("class", "scan"), ("method", "get"), ("action", path)]) { html in
+            html.element("label", [("for", "code")], "DataMatrix code or Digital Link")
+            html.void(
+                "input",
+                [
+                    ("id", "code"), ("name", "code"), ("autofocus", ""), ("autocomplete", "off"),
+                    ("spellcheck", "false"), ("placeholder", "(01)…(21)…(10)…(17)…"),
+                ])
+            html.element("button", [("class", "first")], button)
+        }
+        if let problem {
+            element("p", [("class", "alert"), ("role", "alert")], ConsolePage.sentence(problem))
+        }
+    }
+
     fileprivate mutating func verification(_ pack: Verification) {
         let verdict = pack.verdict
         let style =
@@ -97,6 +99,7 @@ extension HTML {
         let code = SearchLinks.encoded(pack.code)
         element("div", [("class", "buttons")]) { html in
             html.linkButton("Journey", "/packs/journey?code=\(code)")
+            html.linkButton("Events", "/packs/events?code=\(code)")
             if pack.isInStock, pack.verdict == .genuine, may(.dispense) {
                 html.postButton(
                     PackAction.dispense.title, action: PackAction.dispense.path(on: pack.channel),
@@ -107,7 +110,8 @@ extension HTML {
                     PackAction.undo.title, action: PackAction.undo.path(on: pack.channel),
                     values: ["codes": pack.code])
             }
-            for action in pack.isInStock ? [PackAction.ship, .destroy] : [] {
+            let release: [PackAction] = pack.verdict == .quarantined ? [.release] : []
+            for action in pack.isInStock ? release + [.ship, .hold, .destroy] : [] {
                 let channel = pack.channel.map { "&channel=\($0)" } ?? ""
                 html.linkButton(action.title, "\(action.path)?codes=\(code)\(channel)")
             }

@@ -31,9 +31,8 @@ extension SupplyChainFeature: PageContributor {
         let nowMs = handlers.clock()
         let shipments = try await service.listedShipments()
         let recalls = try await service.listedStock { lot, holding in
-            lot.recalledMs != 0
-                && (holding.available + holding.coldChainBroken + holding.incoming > 0
-                    || nowMs < lot.recalledMs + recallShownMs)
+            let left = holding.available + holding.coldChainBroken + holding.held + holding.incoming
+            return lot.recalledMs != 0 && (left > 0 || nowMs < lot.recalledMs + recallShownMs)
         }
         return { html in
             html.styleSheet("packs.css")
@@ -78,6 +77,13 @@ extension PackPages {
                         ("Dispensed", \.dispensed),
                     ], empty: "Packs appear here once they are commissioned or shipped to you.")
             }
+            if lots.contains(where: { $0.held > 0 }) {
+                html.section("On hold", id: "held") { html in
+                    html.lots(
+                        lots.filter { $0.held > 0 }, [("Stolen, damaged or quarantined", \.held)],
+                        empty: "")
+                }
+            }
             html.section("Wasted", id: "wasted") { html in
                 html.lots(
                     lots.filter { $0.wasted > 0 },
@@ -95,12 +101,14 @@ extension HTML {
         for caller: Caller, on channel: String? = nil, others: [String?] = []
     ) {
         let shown: [PackAction] = [
-            .register, .commission, .aggregate, .unpack, .ship, .receive, .temperature, .destroy,
+            .register, .commission, .aggregate, .unpack, .ship, .receive, .temperature, .hold,
+            .release, .destroy,
         ]
         element("p", [("class", "buttons pack-actions")]) { html in
             for action in shown where !action.roles.isDisjoint(with: caller.roles) {
                 html.linkButton(action.title, action.path(on: channel))
             }
+            html.linkButton("Events", "/packs/events")
             if !others.isEmpty {
                 html.linkButton(PackAction.move.title, PackAction.move.path(on: channel))
             }

@@ -59,6 +59,19 @@ extension SupplyChainFeature: EndpointProvider {
         ) {
             PackRoutes.Shipments(shipments: try await PackPages($0).service.listedShipments())
         },
+        .json(
+            PackRoutes.events, name: "packEvents", permission: .roles(staff),
+            summary: "This member's waiting and latest events, each with its effect.",
+            query: [
+                .init(
+                    name: "code", summary: "Only those that name this pack or container.",
+                    schema: APISchema.string)
+            ],
+            problems: [503]
+        ) {
+            PackRoutes.Events(
+                events: try await $0.node.supplyChain.listedEvents(about: $0.call.packCode()))
+        },
     ]
 
     private static let pages: [Endpoint] =
@@ -76,10 +89,14 @@ extension SupplyChainFeature: EndpointProvider {
                 summary: "Stock by lot, with what expires soon and what was wasted.",
                 problems: [404]
             ) { try await PackPages($0).packStockPage() },
+            .page(
+                "/packs/events", name: "packEventsPage", permission: .roles(staff), traits: [],
+                summary: "Supply events with their effects.", problems: [404]
+            ) { try await PackPages($0).packEventsPage() },
         ]
         + Endpoint.form(
             "/packs/{action}", name: "packForm", permission: .roles(staff), traits: [],
-            summary: "Register, commission, pack, ship, receive, dispense, destroy or recall."
+            summary: "Register, commission, ship, receive, dispense, hold, correct or recall."
         ) { try await PackPages($0).packForm() }
 }
 
