@@ -1,8 +1,7 @@
-import CivilTime
 import FHIR
 import FeatureKit
 import Foundation
-import Identity
+import LedgerCore
 @testable import NodeTestSupport
 import Testing
 
@@ -40,7 +39,7 @@ private struct Desks {
 
         try await act(maker, "ship", #"{\#(all),"to":"Pharmacy"}"#, fails: "--confirm")
         let question = try await maker.post(
-            "/packs/ship", form: ["codes": codes[1], "to": "\(network[1].node.identity.member)"])
+            "/packs/ship", form: ["codes": codes[1], "to": "\(network[1].id)"])
         #expect(question.status == 422 && question.shows("confirmed"), "\(question.text)")
         try await act(maker, "ship", #"{\#(all),"to":"Pharmacy","confirm":true}"#)
         try await pharmacist.wait("/home", for: "Reported stolen: 1 pack", "In quarantine: 1 pack")

@@ -24,7 +24,7 @@ extension ActionRun {
         _ disposition: String?, _ fields: JSONObject, about units: [EventPlan.Unit] = []
     ) async throws -> PackOutcome {
         let id = eventID
-        let outcome = PackOutcome(summary: summary, eventID: id)
+        var outcome = PackOutcome(summary: summary, eventID: id)
         let turn = await service.records.turns.take([id])
         defer { turn.end() }
         guard try await service.repository.events(matching: [("EQ_eventID", id)], limit: 1).isEmpty
@@ -38,6 +38,7 @@ extension ActionRun {
         event.add(contentsOf: fields)
         let job = try await service.repository.capture(event.bytes, by: caller)
         if let failure = job.errors.first { throw NodeError(refusedEvent: failure.reason) }
+        outcome.effect = job.effects.values.first { $0.result != .applied }
         return outcome
     }
 

@@ -1,4 +1,5 @@
 import CairnKit
+import EPCIS
 import FoundationEssentials
 import SupplyChainContract
 
@@ -94,6 +95,8 @@ struct PackOutcome: Codable, Sendable {
     var summary: String
     /// The EPCIS event that records it.
     var eventID: String?
+    /// Only if that event waits, or has changed nothing.
+    var effect: EventEffect?
     var shipment: String?
     /// Of commissioned packs, in the bracketed form.
     var codes: [String]?

@@ -29,7 +29,9 @@ extension SupplyChain {
             caller: caller,
             seed: "\(seed)\(action) \(digest)\(channelName ?? "")")
         do {
-            return try await run.perform(action)
+            var outcome = try await run.perform(action)
+            if let effect = outcome.effect { outcome.summary += "; \(effect.words)" }
+            return outcome
         } catch let error as PackCodeError {
             throw error.asBadRequest
         } catch let refused as EventPlan.Refused {

@@ -65,7 +65,10 @@ extension PackAction {
         case .dispense, .undo, .destroy: return [codes()]
         case .hold:
             let conditions = PackCondition.allCases.map {
-                (value: $0.rawValue, label: $0.rawValue.prefix(1).uppercased() + $0.rawValue.dropFirst())
+                (
+                    value: $0.rawValue,
+                    label: $0.rawValue.prefix(1).uppercased() + $0.rawValue.dropFirst()
+                )
             }
             return [
                 codes(), Field("condition", "The packs are", .radio(conditions), isRequired: true),
