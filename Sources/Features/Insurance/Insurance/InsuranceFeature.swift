@@ -25,11 +25,13 @@ package enum InsuranceFeature: NodeFeature, ContractProvider {
             service.worker, as: (any BackgroundWorker).self, (any BlockObserver).self)
         context.services.add(service.calls, as: (any MemberCallHandler).self)
         context.services.add(service.policyRegister, as: (any IntentValidator).self)
+        context.services.add(SubmittedClaimRule(insurance: service), as: (any WriteRuleSource).self)
         context.services.add(service.departures, as: (any DepartureSource).self)
         context.services.add(service.eraser, as: (any RemainderSource).self)
         context.services.add(
             ReceivedClaimSource(insurance: service), as: (any ComputedResourceSource).self)
         context.services.add(UnmigratedFiles(service: service), as: (any RemainderSource).self)
+        context.records.index.observe { [weak service] changes in service?.worker.note(changes) }
     }
 }
 
@@ -41,7 +43,8 @@ extension InsuranceFeature: IndexContributor {
     package static func indexEntries(of resource: JSONView?, _ row: VersionRow, isCopy: Bool)
         -> [SearchEntry]
     {
-        row.type == CaseStore.type ? CaseStore.indexEntries(of: resource) : []
+        if row.type == CaseStore.type { return CaseStore.indexEntries(of: resource) }
+        return isCopy ? [] : SubmittedClaimRule.indexEntries(of: resource, row)
     }
 }
 

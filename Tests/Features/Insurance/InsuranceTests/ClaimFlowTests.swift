@@ -108,7 +108,6 @@ import Testing
         #expect(try await officer.step(claim.path + "/payment").at("status") == "paid")
         #expect(try await officer.status(claim.path + "/payment") == 409)
         try await stage.network.agree()
-        #expect(try await clerk.status(claim.path + "/cancellation") == 409)
         #expect(try await clerk.step(claim.path + "/confirmation").at("status") == "settled")
 
         try await patient.step(claim.path + "/appeal", #"{"text":"It was prescribed"}"#)

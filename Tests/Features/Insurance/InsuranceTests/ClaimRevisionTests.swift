@@ -19,7 +19,7 @@ import Testing
         try await Stage.with { stage in
             try await stage.insure()
             try await stage.insure(at: 1, plan: "standard")
-            try await upholdAfterTheDeductibleWasFreed(stage)
+            try await reopenAfterTheDeductibleWasFreed(stage)
             try await coordinate(stage)
             try await decideTwice(stage)
             try await billADisputedServiceAgain(stage)
@@ -27,17 +27,21 @@ import Testing
     }
 
     /// Leaves the deductible used up.
-    private func upholdAfterTheDeductibleWasFreed(_ stage: Stage) async throws {
+    private func reopenAfterTheDeductibleWasFreed(_ stage: Stage) async throws {
         let numbered = Stage.claim(Stage.line("A", "100"), more: #","identifier":[{"value":"1"}]"#)
         let first = try await stage.submit(numbered)
         let second = try await stage.submit(Stage.claim(Stage.line("B", "100")))
         try await stage.officer.step(second.path + "/payment")
-        try await stage.clerk.step(first.path + "/cancellation")
         try await stage.patient.step(second.path + "/appeal")
         let upheld = try await stage.officer.step(second.path + "/decision")
         #expect(upheld.at("benefit") == "80.00" && upheld.at("status") == "paid")
+        try await stage.clerk.step(first.path + "/cancellation")
+        try await stage.officer.wait(first.path, for: "reversed")
+        #expect(try await stage.officer.get(second.path).json.at("status") == "pending")
         let again = try await stage.submit(numbered)
         #expect(again.id != first.id && again.total("deductible") == "100.00")
+        let recalculated = try await stage.officer.step(second.path + "/decision")
+        #expect(recalculated.at("benefit") == "80.00" && recalculated.at("status") == "paid")
         #expect(try await stage.submit(numbered).codes.contains("duplicate"))
     }
 

@@ -23,7 +23,17 @@ struct ClaimsContractTests {
         var paidFor: [Data: Identifier] = [:]
         var turns = Set<Data>()
 
-        init() {
+        let reverses: Bool
+
+        init(reverses: Bool = false) {
+            self.reverses = reverses
+            var row = WireActiveContract()
+            row.name = "claims"
+            row.oldest = 1
+            row.newest = reverses ? 2 : 1
+            var versions = WireContractsState()
+            versions.contracts = [row]
+            state.set(.contracts, versions)
             for member in members {
                 state.set(.member(member), WireMemberState())
                 var person = WirePersonState()
@@ -63,6 +73,7 @@ struct ClaimsContractTests {
             }
             var file = WireInsuranceFile()
             file.revision = entry.revision - (rarely() ? 1 : 0)
+            file.version = entry.fileVersion + 1
             file.outcome = fresh()
             let approval = rarely() ? approved[id]?.first ?? fresh() : entry.approval
             switch Int.random(in: 0..<20, using: &random) {
@@ -72,8 +83,10 @@ struct ClaimsContractTests {
                     [.approved, .approved, .partial, .pending, .denied].randomElement(
                         using: &random)
                     ?? .denied
+                if rarely() { command.decide.status = entry.status }
                 command.decide.isPayable = (command.decide.status != .denied) != rarely()
                 command.decide.services = Array(services.shuffled(using: &random).prefix(1))
+                if rarely() { command.decide.services = [] }
                 command.decide.turn = rarely() ? Digest.zero.bytes.field : fresh()
             case 7..<12:
                 command.pay.file = file
@@ -93,10 +106,16 @@ struct ClaimsContractTests {
         ) throws -> Bool {
             let after = try #require(try state.insurance(id))
             let isInsurer = Identifier(after.insurer) == member
+            paidFor = try paidFor.filter { try state.insurance($0.value)?.status != .cancelled }
             switch command.command {
             case .decide(let decision):
                 if decision.isPayable { approved[id, default: []].append(decision.file.outcome) }
-                return isInsurer && before?.isOpen == true && turns.insert(decision.turn).inserted
+                let wasCancelled = before?.status == .cancelled
+                let isAllowed = reverses || before?.isOpen == true
+                guard isAllowed, wasCancelled == (after.status == .cancelled),
+                    try state.openReversal(of: id) == nil
+                else { return false }
+                return isInsurer && turns.insert(decision.turn).inserted
                     && decision.file.revision == before?.revision
                     && (!after.wasDisputed
                         || Set(after.services).isSuperset(of: before?.services ?? []))
@@ -110,8 +129,12 @@ struct ClaimsContractTests {
                 confirmed[id, default: []].append(approval)
                 return member == members[0] && confirmed[id] == paid[id]
             case .cancel:
-                return member == members[0] && paid[id] == nil && after.services.isEmpty
-                    && !after.wasDisputed
+                let isBookable = reverses && after.fileVersion > 0
+                guard try state.openReversal(of: id) == (isBookable ? id : nil),
+                    member == members[0], after.services.isEmpty, after.payment != .due
+                else { return false }
+                guard reverses else { return paid[id] == nil && !after.wasDisputed }
+                return !after.wasDisputed || [.approved, .partial].contains(before?.status)
             case .appeal: return isInsurer && before?.wasAppealed == false
             case .dispute: return isInsurer && before?.wasDisputed == false
             default: return member == members[0]
@@ -119,11 +142,12 @@ struct ClaimsContractTests {
         }
     }
 
-    @Test func eachApprovalIsPaidOnceAndEachServiceToOneClaim() async throws {
+    @Test(arguments: [false, true])
+    func eachApprovalIsPaidOnceAndEachServiceToOneClaim(reverses: Bool) async throws {
         var payments = 0
         var duplicates = 0
         for await seeded in Soak.cases(usual: 40, long: 20_000, pinned: 1) {
-            var ledger = Ledger()
+            var ledger = Ledger(reverses: reverses)
             var random = seeded.random
             for _ in 0..<300 {
                 let id = ledger.claims[.random(in: 0..<6, using: &random)]

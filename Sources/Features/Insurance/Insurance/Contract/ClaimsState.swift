@@ -80,8 +80,11 @@ extension WireInsuranceEntry {
     /// Whether a decision is awaited.
     package var isOpen: Bool { [.submitted, .pending, .appealed, .disputed].contains(status) }
 
+    /// Whether a decision stands.
+    package var isDecided: Bool { !isOpen && status != .cancelled }
+
     /// A patient appeals once. An approval can be appealed too, since it may leave them a share.
-    package var isAppealable: Bool { !isOpen && status != .cancelled && !wasAppealed }
+    package var isAppealable: Bool { isDecided && !wasAppealed }
 
     /// A patient disputes once, at any time after the first decision.
     package var isDisputable: Bool { ![.submitted, .cancelled].contains(status) && !wasDisputed }

@@ -31,6 +31,12 @@ extension ClaimView {
         if status == .appealed || status == .disputed {
             resources.notes.append("The patient has \(status) this claim.")
         }
+        if events.isReopened, status != .cancelled {
+            resources.notes.append("The claim was reopened. Its amounts will be calculated again.")
+        }
+        if isRefundable, let owed = adjudication?.money(-due) {
+            resources.notes.append("The provider owes \(insurer) a refund of \(owed).")
+        }
         return resources
     }
 

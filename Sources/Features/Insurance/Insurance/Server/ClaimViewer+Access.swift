@@ -35,6 +35,26 @@ extension ClaimViewer {
         return found
     }
 
+    func staffActions(_ entry: WireInsuranceEntry) throws -> Set<ClaimAction> {
+        var actions: Set<ClaimAction> = entry.payment == .sent ? [.confirm] : []
+        if try entry.isCancellable(state.overlay) { actions.formUnion([.cancel, .correct]) }
+        return actions
+    }
+
+    func patientActions(_ entry: WireInsuranceEntry) throws -> Set<ClaimAction> {
+        guard try state.departedName(of: Identifier(entry.insurer)) == nil else { return [] }
+        return Set((entry.isAppealable ? [.appeal] : []) + (entry.isDisputable ? [.dispute] : []))
+    }
+
+    func officerActions(_ entry: WireInsuranceEntry, isRefundable: Bool) throws -> Set<ClaimAction>
+    {
+        var actions: Set<ClaimAction> = entry.isOpen ? [.decide] : entry.isPayable ? [.pay] : []
+        guard try ClaimsContract.reverses(state.overlay) else { return actions }
+        if entry.isDecided { actions.insert(.reopen) }
+        if isRefundable { actions.insert(.refund) }
+        return actions
+    }
+
     /// Whether the caller is the patient, or a guardian who decides for them.
     func speaks(_ reader: RecordReader, for subject: Identifier?) async throws -> Bool {
         guard let subject, reader.request.own.contains(subject) else { return false }

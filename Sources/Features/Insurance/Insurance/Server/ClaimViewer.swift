@@ -31,6 +31,7 @@ struct ClaimViewer: InsurancePart {
             claim: claim)
         view.departed = try insurance.departures.departed(from: entry)
         if try insurance.payments.isUnconfirmed(id, entry) { view.isUnconfirmed = true }
+        if try state.overlay.openReversal(of: id) ?? id != id { view.isReversalOpen = true }
         guard let outcome: ClaimOutcome = try outcome?.decoded() else {
             view.patientName = try view.resource["patient"]?["display"]?.string ?? ""
             return view
@@ -40,17 +41,10 @@ struct ClaimViewer: InsurancePart {
         view.planName = outcome.planName
         view.officer = outcome.officer
         view.adjudication = outcome.adjudication
+        // The file of a reopened claim keeps its decision, but nothing is granted now.
+        if entry.status == .pending { view.adjudication?.status = .pending }
         view.events = outcome.events
         return view
-    }
-
-    func staffActions(_ entry: WireInsuranceEntry) -> Set<ClaimAction> {
-        entry.payment == .sent ? [.confirm] : entry.isCancellable ? [.cancel, .correct] : []
-    }
-
-    private func patientActions(_ entry: WireInsuranceEntry) throws -> Set<ClaimAction> {
-        guard try state.departedName(of: Identifier(entry.insurer)) == nil else { return [] }
-        return Set((entry.isAppealable ? [.appeal] : []) + (entry.isDisputable ? [.dispute] : []))
     }
 
     /// The insurer's view, with the patient's statements.
@@ -88,7 +82,8 @@ struct ClaimViewer: InsurancePart {
                     CitedRecord(reference: $0.reference, json: $0.content, isVerified: $1)
                 }
             }
-            found?.actions = entry.isOpen ? [.decide] : entry.isPayable ? [.pay] : []
+            let actions = try officerActions(entry, isRefundable: found?.isRefundable == true)
+            found?.actions = actions
         }
         guard let record = try source(of: entry, reader) else { return found }
         var entry = entry
@@ -112,7 +107,7 @@ struct ClaimViewer: InsurancePart {
                 found?.adjudication = plain
             }
         }
-        if parties.isStaff(reader) { found?.actions.formUnion(staffActions(entry)) }
+        if parties.isStaff(reader) { found?.actions.formUnion(try staffActions(entry)) }
         if try await speaks(reader, for: record.data.subject) {
             found?.actions.formUnion(try patientActions(entry))
         }
@@ -194,7 +189,12 @@ struct ClaimViewer: InsurancePart {
     }
 
     func claim(_ reader: RecordReader, _ text: String) async throws -> ClaimView {
-        let (id, entry) = try ledger.entry(text, isPolicy: false)
+        let (id, _) = try ledger.entry(text, isPolicy: false)
+        // After a failure the worker tries again.
+        _ = await logged("following a Claim", expecting: .unavailable, .conflict) {
+            try await insurance.follower.follow(id)
+        }
+        let entry = try await ledger.entry(id)
         let bills = try await insurance.withholder.withheldBills(among: [(id, entry)], from: reader)
         if let view = try await localView(id, entry, reader, fetches: true, withheld: bills) {
             return view
@@ -302,16 +302,12 @@ struct ClaimViewer: InsurancePart {
         return try await claim(reader, view.id)
     }
 
-    /// The provider withdraws a claim that was not paid, which frees its services.
+    /// The provider withdraws a claim, which frees its services. A payment must then be refunded.
     @discardableResult
     func cancel(_ reader: RecordReader, _ text: String) async throws -> ClaimView {
         let (id, entry) = try providers(text, reader)
         if entry.status != .cancelled {
-            guard entry.isCancellable else {
-                throw ClaimDecider.conflict(
-                    entry, "a claim that was paid or disputed cannot be cancelled",
-                    hint: entry.payments > 0 ? "arrange a refund with the insurer" : nil)
-            }
+            try ledger.requireCancellable(entry)
             try await ledger.act(.cancel(true), on: id, for: reader.request.caller.person)
         }
         return try await claim(reader, text)

@@ -96,7 +96,7 @@ package struct ForwardedClaim: Sendable {
         {
             return
         }
-        guard earlier.count < Self.claimsMax, current?.entry.isCancellable != false else {
+        guard earlier.count < Self.claimsMax, current?.entry.keepsServices != true else {
             throw NodeError(
                 .conflict, "this dispense's claim was paid, disputed or corrected too often",
                 hint: "contact the insurer")
@@ -114,9 +114,9 @@ package struct ForwardedClaim: Sendable {
             reader, body: claim.bytes, idempotencyKey: "\(earlier.count)")
     }
 
-    /// Withdraws the claim, unless it was paid or disputed.
+    /// Withdraws the claim, unless a dispute prevents that.
     package func cancel(by person: Identifier) async throws {
-        guard let (id, entry) = try all().last, entry.status != .cancelled, entry.isCancellable
+        guard let (id, entry) = try all().last, try entry.isCancellable(service.state.overlay)
         else { return }
         try await service.ledger.act(.cancel(true), on: id, for: person)
     }

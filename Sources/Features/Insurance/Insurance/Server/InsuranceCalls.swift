@@ -98,6 +98,8 @@ struct InsuranceCalls: InsurancePart, MemberCallHandler {
         case .questions:
             return try await insurance.questions.questions(
                 on: call.question(as: [String].self), for: asker)
+        case .standing:
+            return try await insurance.follower.standing(call.question(as: String.self), for: asker)
         case .grants:
             return try await insurance.coordinator.grants(
                 call.question(as: String.self), for: asker)

@@ -12,13 +12,32 @@ struct InsuranceLedger: InsurancePart {
     /// How long a node waits for a block that another member has seen. A call lasts 5 seconds.
     static let lagMax = Duration.seconds(4)
 
+    private static let activationHint =
+        "upgrade all members' nodes, then run `cairn network activate`"
+
     func requireActive() throws {
         let name = Contracts.Name.claims.rawValue
         guard try ContractVersions.isActive(name, Contracts.version, state.overlay) else {
             throw NodeError(
                 .conflict, "the network has not activated the contract \(name)",
-                hint: "upgrade all members' nodes, then run `cairn network activate`")
+                hint: Self.activationHint)
         }
+    }
+
+    func requireReversals() throws {
+        guard try ClaimsContract.reverses(state.overlay) else {
+            throw NodeError(
+                .conflict, "the network has not activated the reversal of claims",
+                hint: Self.activationHint)
+        }
+    }
+
+    /// For a claim that is not cancelled yet.
+    func requireCancellable(_ entry: WireInsuranceEntry) throws {
+        guard try !entry.isCancellable(state.overlay) else { return }
+        try requireReversals()
+        throw ClaimDecider.conflict(
+            entry, "after a dispute, only an approved claim can be cancelled or corrected")
     }
 
     /// A claim or policy by an id that a user or another member gave, with or without its type.

@@ -9,6 +9,10 @@ enum InsuranceJob: Hashable, Sendable {
     case survey
     /// A claim or policy whose records here may be behind the ledger.
     case catchUp(Identifier)
+    /// A cancelled claim that this insurer has yet to book.
+    case book(Identifier)
+    /// A claim that was decided again, with the version of its file before that.
+    case revisit(Identifier, fileVersion: UInt32)
     /// A Claim or Coverage may have been erased.
     case erase
     /// Claims for `CaseRefiler`.
@@ -51,6 +55,23 @@ struct InsuranceWorker: InsurancePart, BlockObserver {
             if ledger.isOwn(entry.member), !insurance.submitting.withLock({ $0.contains(id) }) {
                 putOff(id)
             }
+            try bookSoon(id, entry)
+        }
+    }
+
+    /// Takes note of changed records, since a Claim may have been withdrawn.
+    func note(_ changes: [FoundRecord]) {
+        for change in changes where change.row.type == "Claim" && change.row.version > 1 {
+            if let id = Identifier(hex: change.row.fhirID) { putOff(id) }
+        }
+    }
+
+    /// Queues the open reversal of a claim, and that of the claim which it corrects.
+    private func bookSoon(_ id: Identifier, _ entry: WireInsuranceEntry) throws {
+        guard ledger.isOwn(entry.insurer), !entry.isPolicy else { return }
+        let corrected = try state.overlay.claim(correctedBy: id)
+        for claim in [id, corrected].compactMap({ $0 }) {
+            if try state.overlay.openReversal(of: claim) != nil { insurance.jobs.add(.book(claim)) }
         }
     }
 }
@@ -76,12 +97,17 @@ extension InsuranceWorker: PrimaryWorker {
             switch job {
             case .survey: try survey()
             case .refile(let ids): try await insurance.refiler.refile(ids)
+            case .book(let id): try await insurance.reverser.book(id)
+            case .revisit(let id, let version):
+                try await insurance.reverser.revisit(after: id, fileVersion: version)
             case .erase:
                 try await insurance.eraser.eraseOrphans()
                 try await insurance.eraser.eraseFiles()
             case .catchUp(let id):
                 insurance.outbox.withLock { _ = $0.held.remove(id) }
-                guard let entry = try state.overlay.insurance(id), try !ledger.isErased(entry)
+                try await insurance.follower.follow(id)
+                guard let entry = try state.overlay.insurance(id), ledger.isOwn(entry.member),
+                    try !ledger.isErased(entry)
                 else {
                     return
                 }
@@ -104,6 +130,7 @@ extension InsuranceWorker: PrimaryWorker {
         for (id, entry) in try ledger.entries(where: { _ in true }) {
             insurance.citedCopies.expectAuditEvents(with: entry)
             if ledger.isOwn(entry.member), !entry.isMembersFileErased { putOff(id) }
+            try bookSoon(id, entry)
             if try insurance.refiler.needsRefiling(id, entry) { old.append(id) }
         }
         if !old.isEmpty { insurance.jobs.add(.refile(old)) }

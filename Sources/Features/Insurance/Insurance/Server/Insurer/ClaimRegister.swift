@@ -225,7 +225,8 @@ extension ClaimView {
     /// Whether each of some folded words occurs in it.
     fileprivate func has(_ words: [Substring], inServices: Bool) -> Bool {
         guard !words.isEmpty else { return true }
-        var texts = [patientName, provider] + events.filter { $0.kind == .paid }.compactMap(\.text)
+        let transfers = events.filter { $0.kind == .paid || $0.kind == .refunded }
+        var texts = [patientName, provider] + transfers.compactMap(\.text)
         if inServices { texts += (adjudication?.lines ?? []).flatMap { [$0.code, $0.display] } }
         let text = IndexText.fold(texts.joined(separator: " "))
         // A short word, such as "ada", occurs in many hexadecimal numbers by chance.

@@ -7,7 +7,7 @@ struct ClaimSettler: InsurancePart {
     let insurance: InsuranceService
 
     /// Runs a step on a claim that has reached this insurer, under the claim's lock.
-    private func step<Result>(
+    func step<Result>(
         on text: String, _ body: (Identifier, WireInsuranceEntry, ClaimFile) async throws -> Result
     ) async throws -> Result {
         let (id, _) = try ledger.entry(text, isPolicy: false)
@@ -28,7 +28,8 @@ struct ClaimSettler: InsurancePart {
         try parties.requireOfficer(reader)
         var review = review
         review.note = try InsuranceService.checked(review.note, "note")
-        try await step(on: id) { id, entry, file in
+        try await insurance.follower.awaitStanding(of: id)
+        let replaced = try await step(on: id) { id, entry, file -> CaseEntry? in
             let earlier: ClaimOutcome = try file.outcome.decoded()
             let lines = earlier.adjudication.lines
             for (sequence, amount) in review.amounts {
@@ -41,10 +42,16 @@ struct ClaimSettler: InsurancePart {
                         "line \(sequence) bills only \(earlier.adjudication.money(line.billed))")
                 }
             }
+            guard entry.isOpen else { throw ClaimDecider.conflict(entry, "it awaits no decision") }
             review.isNotReceived = review.isDenial && entry.status == .disputed
-            if review.isPlain, earlier.adjudication.status != .pending {
-                return try await insurance.decider.uphold(
-                    id, file, earlier, review.note, by: reader.request.caller)
+            if review.isPlain, earlier.events.isReopened {
+                review.benefitMax = file.review?.benefitMax
+            } else if review.isPlain, earlier.adjudication.status != .pending {
+                let note = review.note.isEmpty ? nil : review.note
+                try await insurance.decider.append(
+                    ClaimEvent(kind: .decided, atMs: clock(), text: note), to: id, file,
+                    status: nil, by: reader.request.caller)
+                return nil
             }
             review = review.completed(by: file.review, lines: lines.map(\.sequence))
             var file = file
@@ -54,6 +61,16 @@ struct ClaimSettler: InsurancePart {
                 bill: file.submission.claim)
             _ = try await insurance.decider.adjudicate(
                 id, file, citing: cited, review: review, by: reader.request.caller)
+            return (id, entry)
+        }
+        if let replaced {
+            let version = replaced.entry.fileVersion
+            // The decision stands. The worker tries again, and reports what fails.
+            do {
+                try await insurance.reverser.revisit(after: replaced.id, fileVersion: version)
+            } catch {
+                insurance.jobs.add(.revisit(replaced.id, fileVersion: version))
+            }
         }
         return try await insurance.viewer.claim(reader, id)
     }
@@ -86,6 +103,7 @@ struct ClaimSettler: InsurancePart {
         by officer: Caller
     ) async throws {
         let text = try InsuranceService.checked(reference, "reference")
+        try await insurance.follower.awaitStanding(of: id)
         try await step(on: id) { id, entry, file in
             var file = file
             var outcome: ClaimOutcome = try file.outcome.decoded()

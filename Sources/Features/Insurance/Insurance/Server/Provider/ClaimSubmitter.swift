@@ -26,8 +26,7 @@ struct ClaimSubmitter: InsurancePart {
         var checked: [(claim: JSONView, insurer: InsurerView)] = []
         for claim in intake.wanted {
             _ = try readable { try ClaimContent(claim) }
-            guard !["cancelled", RecordStatus.enteredInError].contains(claim["status"]?.string)
-            else {
+            guard claim["status"]?.string == "active" else {
                 throw NodeError(
                     .unprocessable, "Claim.status must be active",
                     hint: "withdraw a submitted claim with `cairn claim cancel ID`")
@@ -149,7 +148,7 @@ struct ClaimSubmitter: InsurancePart {
             if isDone, let recorded, recorded.status == ClaimStatus(newest) { recorded } else {
                 try insurance.viewer.view(id, newest, claim: claim, report: report)
             }
-        view.actions = insurance.viewer.staffActions(newest)
+        view.actions = try insurance.viewer.staffActions(newest)
         view.withheld =
             isWhole ? [] : try await insurance.discloser.withheld(claim, newest, report, reader)
         return view
@@ -182,11 +181,7 @@ struct ClaimSubmitter: InsurancePart {
                         try ClaimContent(earlier).isSecondary == ClaimContent(claim).isSecondary
                     })
                 else { continue }
-                guard entry.isCancellable else {
-                    throw NodeError(
-                        .conflict, "Claim/\(id) was paid or disputed, so it cannot be corrected",
-                        hint: "bill further services in a new claim")
-                }
+                try ledger.requireCancellable(entry)
                 return id
             }
         }
@@ -224,6 +219,7 @@ struct ClaimSubmitter: InsurancePart {
         -> ClaimReport
     {
         let name = id.fileName(isInsurers: false)
+        try await insurance.follower.follow(id)
         var entry = try await ledger.entry(id)
         var report: ClaimReport = try await store.read(name) ?? ClaimReport(revision: 0)
         guard report.revision < entry.revision else { return report }
@@ -277,7 +273,9 @@ struct ClaimSubmitter: InsurancePart {
         }
         if entry.status == .cancelled {
             try await insurance.disclosures.end(topic: claim.row.record, because: "claim-cancelled")
-            add("Claim", try view.resource.setting(["status": "cancelled"]).bytes)
+            if let write = try await insurance.follower.cancellation(of: claim.row.record) {
+                writes.append(write)
+            }
         }
         try await store.write(writes, by: reader.request.caller)
         if try ledger.isErased(entry) || insurance.eraser.erased(among: sources) != nil {
