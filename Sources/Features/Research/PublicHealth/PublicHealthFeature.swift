@@ -15,16 +15,20 @@ package enum PublicHealthFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let stores = [
         ReportingDuties.store, CaseRegister.store, CaseRegister.formerFolder, Surveillance.store,
     ]
-    package static let noticeKinds: [Notice.Kind] = [.caseReported, .outbreakSuspected]
+    package static let noticeKinds: [Notice.Kind] = [
+        .caseReported, .caseQuestion, .outbreakSuspected,
+    ]
 
     package static func open(_ context: NodeContext) throws {
         let duties = try ReportingDuties(context)
         let register = try CaseRegister(context, duties)
         try register.addMigration(context)
         context.services.add(duties, as: (any BlockObserver).self, (any HealthSource).self)
+        let questions = CaseQuestions(context)
+        context.services.add(questions, as: (any RecordNoticeSource).self)
         context.services.add(
-            CaseReporter(context, duties), as: (any BackgroundWorker).self, (any BlockObserver).self
-        )
+            CaseReporter(context, duties, questions), as: (any BackgroundWorker).self,
+            (any BlockObserver).self)
         context.services.add(register, as: (any RecordNoticeSource).self)
         context.services.add(
             CaseReceiver(context, register), as: (any BackgroundWorker).self,
@@ -41,6 +45,7 @@ package enum PublicHealthFeature: NodeFeature, StoreOwner, NoticeKindProvider {
 extension CairnNode {
     var reportingDuties: ReportingDuties { services[ReportingDuties.self] }
     var caseReporter: CaseReporter { services[CaseReporter.self] }
+    var caseQuestions: CaseQuestions { services[CaseQuestions.self] }
     var caseRegister: CaseRegister { services[CaseRegister.self] }
     var surveillance: Surveillance { services[Surveillance.self] }
 }

@@ -29,14 +29,6 @@ import Testing
         #expect(list.included == [.init(system: "urn:s", code: "1")])
     }
 
-    @Test(arguments: [("260373001", true), ("LA11882-0", true), ("LA11883-8", false)])
-    func onlyAPositiveResultIsACase(code: String, isCase: Bool) throws {
-        let json =
-            #"{"resourceType":"Observation","valueCodeableConcept":{"coding":[{"code":"\#(code)"}]}}"#
-        let record = try JSONDocument(parsing: Array(json.utf8)).root
-        #expect((CaseReport.objection(to: record) == nil) == isCase)
-    }
-
     @Test func theDefaultListReadsBack() throws {
         let list = try CodeList(valueSet: CodeList.standard.valueSet.bytes)
         #expect(Set(list.included) == Set(CodeList.standard.included))

@@ -45,6 +45,7 @@ import Testing
             try await story.privacy.wait(
                 story.api + "/reporting", for: "42 CFR 2.54", "Condition/rash")
             try await network.eventually("the report is gone") { try story.copies().isEmpty }
+            try await story.resultsAreReportedOrAskedAbout()
         }
     }
 }

@@ -12,7 +12,7 @@ struct PublicHealthCommand: ParsableCommand {
         examples: "enable --authority 'Health Office' --statute ifsg-6", "cases", "counts",
         subcommands: [
             Enable.self, Disable.self, Status.command, Conditions.self, Cases.command, Case.command,
-            Counts.command,
+            Counts.command, Questions.command, Decide.command,
         ])
 
     struct Enable: AsyncParsableCommand {
@@ -125,6 +125,46 @@ struct PublicHealthCommand: ParsableCommand {
                     target += "?authority=\(member.id)"
                 }
                 Output.json(try await client.send(ClientRequest(.get, target)).body)
+            }
+        }
+    }
+
+    struct Questions: RouteCommand {
+        static let configuration = CommandConfiguration(
+            "public-health questions", "List the results that may be notifiable cases.",
+            examples: "--offset 100")
+
+        @Option(help: "Skip this many of the oldest; 100 are listed at a time.")
+        var offset: UInt32 = 0
+
+        func call() throws -> PrintedCall {
+            try PublicHealthRoutes.questions.call(query: ["offset": "\(offset)"]).printing { page in
+                let lines: [String] = page.questions.flatMap { entry -> [String] in
+                    ["\(entry.id)  \(entry.title)"] + (entry.result ?? []).map { "  \($0)" }
+                }
+                return lines + [page.words]
+            }
+        }
+    }
+
+    struct Decide: RouteCommand {
+        static let configuration = CommandConfiguration(
+            "public-health decide", "Say whether a result is a notifiable case.",
+            examples: "07be… case", "07be… no-case")
+
+        @Argument(help: "The question's id, from `cairn public-health questions`.") var id: String
+        @Argument(help: "Either case or no-case.") var answer: String
+
+        func validate() throws {
+            guard Identifier(hex: id) != nil, ["case", "no-case"].contains(answer) else {
+                throw ValidationError("give a question's id, and then case or no-case")
+            }
+        }
+
+        func call() throws -> PrintedCall {
+            let decision = CaseQuestions.Decision(isCase: answer == "case")
+            return try PublicHealthRoutes.decide.call(id, body: decision).printing {
+                [$0.isCase ? "the case will be reported" : "the result will not be reported"]
             }
         }
     }

@@ -4,8 +4,10 @@ import CairnKit
 struct CaseReport: Codable, Equatable, Sendable {
     /// The entry of the notifiable list. The record's own text is not passed on.
     let condition: CodeList.Code
-    /// A diagnosis' verification status, or `laboratory-positive`.
-    let evidence: String
+    /// Other diseases that the same result shows.
+    var further: [CodeList.Code]?
+    /// A diagnosis' verification status, `laboratory-positive` or `laboratory-reviewed`.
+    var evidence: String
     /// When it was recorded or sampled, and when the illness began.
     let date, onset: String?
     /// The record and the Patient, as the reporting member names them.
@@ -14,15 +16,14 @@ struct CaseReport: Codable, Equatable, Sendable {
 
     /// Keeps a report to a few KiB.
     private static let textBytesMax = 256
-    /// "Detected" and "positive", in SNOMED CT and as LOINC answers.
-    private static let positive: Set = ["260373001", "10828004", "LA11882-0", "LA6576-8"]
+    /// The evidence of a result that a person has judged.
+    static let reviewed = "laboratory-reviewed"
 
     init(_ record: JSONView, _ condition: CodeList.Code, patient person: JSONView) {
         func reference(_ resource: JSONView) -> String {
             "\(resource.resourceType ?? "")/\(resource["id"]?.string ?? "")"
         }
-        self.condition = .init(
-            system: condition.system, code: condition.code, display: Self.short(condition.display))
+        self.condition = Self.short(entry: condition)
         let status = Self.short([CodeList.Code](concept: record["verificationStatus"]).first?.code)
         evidence = Self.isResult(record) ? "laboratory-positive" : status ?? "diagnosed"
         (date, onset) = Self.dates(of: record)
@@ -43,16 +44,11 @@ struct CaseReport: Codable, Equatable, Sendable {
         region = Self.region(of: person)
     }
 
-    var title: String { condition.display ?? condition.code }
+    var conditions: [CodeList.Code] { [condition] + (further ?? []) }
+    var title: String { conditions.map { $0.display ?? $0.code }.joined(separator: ", ") }
 
-    /// Why a Condition or an Observation is no case; `nil` if it is one.
-    static func objection(to record: JSONView) -> String? {
-        if let code = ClinicalState.voidCode(of: record) { return code }
-        guard isResult(record) else { return nil }
-        let isPositive =
-            record["valueCodeableConcept"]?.hasCode(positive) == true
-            || record["interpretation"]?.hasCode(["POS", "DET"]) == true
-        return isPositive ? nil : "not-positive"
+    static func short(entry: CodeList.Code) -> CodeList.Code {
+        .init(system: entry.system, code: entry.code, display: short(entry.display))
     }
 
     /// Whether it is a result or a past illness from before a moment, as in an imported history.
@@ -77,7 +73,7 @@ struct CaseReport: Codable, Equatable, Sendable {
     }
 
     private static func isResult(_ record: JSONView) -> Bool {
-        record.resourceType == "Observation"
+        ["Observation", "DiagnosticReport"].contains(record.resourceType ?? "")
     }
 
     private static func dates(of record: JSONView) -> (date: String?, onset: String?) {

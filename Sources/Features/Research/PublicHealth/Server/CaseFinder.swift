@@ -8,18 +8,42 @@ struct CaseFinder: Sendable {
         case retraction(String)
     }
 
+    /// What else follows from a record.
+    struct Remarks: Sendable {
+        var questions: [CaseQuestion] = []
+        /// Whether it may be a case, but is a substance-use record.
+        var isWithheld = false
+    }
+
     let records: Records
     let duty: ReportingDuty
     /// `nil` once the duty has ended: from then on cases are only retracted.
     let conditions: CodeList?
+    let judge: ResultJudge?
     /// Records that were last written before this are not reported.
     let sinceMs: Int64
 
-    static let types = ["Condition", "Observation"]
+    static let types = ["Condition", "Observation", "DiagnosticReport"]
     /// An illness that was over, and began this long before reporting did, is history.
     private static let historyMs = Duration.days(30).signedMs
+    /// A result with an older date is history whenever it arrives. Cultures for tuberculosis take
+    /// two months.
+    private static let resultAgeMsMax = Duration.days(90).signedMs
 
-    /// Every record that may be a case.
+    private var nowMs: Int64 { Int64(clamping: records.clock()) }
+
+    /// The recent results that mention a listed code or pathogen anywhere. It reads the index
+    /// entries of every result that was written since a moment.
+    func mentions(writtenSinceMs ms: Int64) throws -> [Identifier] {
+        guard let judge else { return [] }
+        let clause = IndexClause.text(parameter: "_content", anyOf: judge.searchWords)
+        let fromMs = max(ms, sinceMs, nowMs - Self.resultAgeMsMax)
+        return try ["Observation", "DiagnosticReport"].flatMap { type in
+            try CaseRecords(records).ownRecords(type, clause, writtenSinceMs: fromMs)
+        }.map(\.row.record)
+    }
+
+    /// Every record whose own code is listed.
     func candidates() throws -> [Identifier] {
         guard let conditions else { return [] }
         return try Self.types.flatMap { type in
@@ -28,9 +52,19 @@ struct CaseFinder: Sendable {
         }.map(\.row.record)
     }
 
-    /// The records whose reports may change with a record: itself, or those of a Patient.
+    /// The records whose reports may change with a record: itself and its panels, or those of a
+    /// Patient.
     func candidates(changedBy record: Identifier) throws -> [Identifier] {
         guard let found = try records.index.found(record: record) else { return [] }
+        if found.row.type == "Observation" {
+            let panels = try ["has-member", "result"].flatMap { parameter in
+                try records.index.ask {
+                    try $0.resources(
+                        naming: found.row.fhirID, type: "Observation", parameter: parameter)
+                }
+            }
+            return [record] + panels.map(\.record)
+        }
         guard found.row.type == "Patient", let subject = found.data.subject else {
             return Self.types.contains(found.row.type) ? [record] : []
         }
@@ -39,7 +73,11 @@ struct CaseFinder: Sendable {
     }
 
     /// What follows from a record and its report so far; `nil` for nothing.
-    func finding(_ record: Identifier, known: FiledReport?) async throws -> Finding? {
+    ///
+    /// - Parameter asked: the record's stored questions.
+    func finding(
+        _ record: Identifier, known: FiledReport?, asked: [CaseQuestion], remarks: inout Remarks
+    ) async throws -> Finding? {
         func retracting(_ reason: String) -> Finding? { known == nil ? nil : .retraction(reason) }
         guard try records.state.erasure(of: record) == nil,
             let found = try records.index.found(record: record)
@@ -49,7 +87,7 @@ struct CaseFinder: Sendable {
             found.row.version >= known?.version ?? 0
         else { return nil }
         guard !found.row.deleted else { return retracting("deleted") }
-        guard try known != nil || isListed(found) else { return nil }
+        guard try known != nil || !asked.isEmpty || isListed(found) else { return nil }
         guard let subject = found.data.subject,
             let row = try CaseRecords(records).ownPatient(subject),
             try records.state.erasure(of: row.record) == nil,
@@ -58,33 +96,79 @@ struct CaseFinder: Sendable {
         else { return retracting("erased") }
         // No version of a report may be about another patient than the one it is filed under.
         if let former = known?.patient, former != "\(row.record)" { return retracting("moved") }
-        if let reason = CaseReport.objection(to: resource) { return retracting(reason) }
-        if try isWithheld(found) { return retracting("withdrawn") }
-        let codes = [CodeList.Code](concept: resource["code"])
+        if let reason = ClinicalState.voidCode(of: resource) { return retracting(reason) }
+        if known == nil, asked.isEmpty, isHistory(resource) { return nil }
+        let members = try await members(of: found)
+        let sources = [found] + members.map(\.found)
+        let ofPatient = try records.index.found(record: row.record)?.data.sensitivity.bits ?? 0
+        let labels = sources.reduce(ofPatient) { $0 | $1.data.sensitivity.bits }
+        let parts = members.map(\.json)
+        let isCurrent = found.row.lastUpdatedMs >= sinceMs
+        let current = isCurrent ? judge?.verdicts(ofRecord: resource, members: parts) ?? [] : []
+        if try sources.contains(where: isWithheld) {
+            remarks.isWithheld = current.contains { $0.sign != .negative }
+            return retracting("withdrawn")
+        }
+        remarks.questions = current.filter { $0.sign == .unclear }.map {
+            CaseQuestion(
+                authority: "\(duty.authority)", patient: "\(row.record)",
+                sources: sources.map { "\($0.row.record)" }, condition: $0.condition,
+                lines: ([resource] + parts).flatMap(ResultJudge.summary),
+                labels: labels)
+        }
+        let confirmed = Set(asked.filter { $0.isCase == true }.map(\.filing.name))
+        let positive = current.filter { $0.sign == .positive }.map(\.condition)
+        let cases =
+            positive
+            + remarks.questions.filter { confirmed.contains($0.filing.name) }.map(\.condition)
         var filed = known
-        if found.row.lastUpdatedMs >= sinceMs, let condition = conditions?.match(codes) {
-            if known == nil,
-                CaseReport.isHistory(
-                    resource, beforeMs: sinceMs - Self.historyMs,
-                    nowMs: Int64(clamping: records.clock()))
-            {
-                return nil
-            }
-            let report = CaseReport(resource, condition, patient: patient)
+        if let condition = cases.first {
+            var report = CaseReport(resource, condition, patient: patient)
+            if cases.count > 1 { report.further = cases.dropFirst().map(CaseReport.short(entry:)) }
+            if positive.isEmpty { report.evidence = CaseReport.reviewed }
             if report != known?.report {
                 filed = FiledReport(
                     authority: "\(duty.authority)", source: "\(record)", version: found.row.version,
                     duty: "\(duty.id)", report: report,
                     amendedMs: known == nil ? nil : records.clock())
             }
-        } else if let known, CodeList(included: [known.report.condition]).match(codes) == nil {
-            // A case stays when only the list or the duty has changed.
-            return retracting("recoded")
+        } else if let known, !current.isEmpty || !stands(known.report, resource, members: parts) {
+            return retracting(found.row.type == "Condition" ? "recoded" : "not-positive")
         }
-        let ofPatient = try records.index.found(record: row.record)?.data.sensitivity.bits ?? 0
-        filed?.labels = found.data.sensitivity.bits | ofPatient
+        filed?.labels = labels
         filed?.patient = "\(row.record)"
         return filed.map(Finding.report)
+    }
+
+    private func isHistory(_ resource: JSONView) -> Bool {
+        let oldestMs = resource.resourceType == "Condition" ? 0 : nowMs - Self.resultAgeMsMax
+        return CaseReport.isHistory(
+            resource, beforeMs: max(sinceMs - Self.historyMs, oldestMs), nowMs: nowMs)
+    }
+
+    /// A case stays when only the list or the duty has changed.
+    private func stands(_ report: CaseReport, _ resource: JSONView, members: [JSONView]) -> Bool {
+        let former = ResultJudge(CodeList(included: report.conditions))
+        return former.verdicts(ofRecord: resource, members: members).contains {
+            $0.sign == .positive || $0.sign == .unclear && report.evidence == CaseReport.reviewed
+        }
+    }
+
+    /// This member's Observations of the same patient that a panel or a report consists of.
+    private func members(of panel: FoundRecord) async throws
+        -> [(found: FoundRecord, json: JSONView)]
+    {
+        var all: [(found: FoundRecord, json: JSONView)] = []
+        let parameter = panel.row.type == "Observation" ? "has-member" : "result"
+        for (type, id) in try records.index.references(parameter, of: panel.row.record) {
+            guard type == "Observation",
+                let found = try records.index.found(type: type, fhirID: id), !found.row.deleted,
+                found.data.share == nil, found.data.subject == panel.data.subject,
+                let json = try await CaseRecords(records).resource(found.row)
+            else { continue }
+            all.append((found, json))
+        }
+        return all
     }
 
     /// A report identifies its patient, which 42 CFR 2.54 forbids for substance-use records.
@@ -101,6 +185,7 @@ struct CaseFinder: Sendable {
     private func isListed(_ found: FoundRecord) throws -> Bool {
         guard let conditions, found.row.lastUpdatedMs >= sinceMs else { return false }
         let entries = try records.index.ask { try $0.entries(found.row.record) }
+        guard found.row.type == "Condition" else { return judge?.mayConcern(entries) == true }
         return conditions.match(.init("code", in: entries)) != nil
     }
 }

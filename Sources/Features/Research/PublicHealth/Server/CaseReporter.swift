@@ -15,6 +15,7 @@ final class CaseReporter: Sendable {
     let reports: PatientRecordStore<FiledReport>
     let access: AccessControl
     private let duties: ReportingDuties
+    private let questions: CaseQuestions
     let calls: MemberCalls
     private let disclosures: Disclosures
     private let queue: RetryQueue<Job>
@@ -22,6 +23,10 @@ final class CaseReporter: Sendable {
     private let changed = Mutex<[Identifier: Set<Identifier>]>([:])
     /// By authority, why its last job failed.
     private let problems = Mutex<[Identifier: String]>([:])
+    /// By duty, when the texts of results were last searched.
+    private let searchedMs = Mutex<[Digest: Int64]>([:])
+    /// By authority, the substance-use records that were found to be possible cases.
+    private let withheld = Mutex<[Identifier: Set<Identifier>]>([:])
 
     /// With more changes than this it is quicker to search the index.
     private static let changesMax = 5_000
@@ -29,8 +34,11 @@ final class CaseReporter: Sendable {
     private static let comparisonInterval = Duration.hours(6)
     /// A duty's time is the ordering node's, and a record's is this node's.
     private static let skewMs = Duration.minutes(1).signedMs
+    /// A search of texts goes back this far before the last, for writes that were under way.
+    private static let overlapMs = Duration.days(1).signedMs
 
-    init(_ context: NodeContext, _ duties: ReportingDuties) {
+    init(_ context: NodeContext, _ duties: ReportingDuties, _ questions: CaseQuestions) {
+        self.questions = questions
         access = context.access
         self.duties = duties
         reports = PatientRecordStore(context)
@@ -46,11 +54,12 @@ final class CaseReporter: Sendable {
         do {
             let held: Int = try await calls.ask(authority, CaseMessage.received, true)
             let waiting = held < filed ? "the authority holds \(held) of \(filed)" : nil
-            let withheld = try finders().filter { $0.duty.authority == authority }.flatMap {
-                finder in
-                try finder.candidates().compactMap(access.records.index.found(record:)).filter(
-                    finder.isWithheld)
+            var records = self.withheld.withLock { $0[authority] ?? [] }
+            for finder in try finders() where finder.duty.authority == authority {
+                let found = try finder.candidates().compactMap(access.records.index.found(record:))
+                records.formUnion(try found.filter(finder.isWithheld).map(\.row.record))
             }
+            let withheld = try records.sorted().compactMap(access.records.index.found(record:))
             let consent =
                 "withheld as substance-use records (42 CFR 2.54); with the patient's "
                 + "consent, report these by hand: "
@@ -72,9 +81,10 @@ final class CaseReporter: Sendable {
             for earlier in all.reversed() where !earlier.basis.isOver(atMs: sinceMs - 1) {
                 sinceMs = min(sinceMs, earlier.basis.sinceMs)
             }
+            let conditions = try current.flatMap(duties.conditions)
             return CaseFinder(
-                records: access.records, duty: duty,
-                conditions: try current.flatMap(duties.conditions),
+                records: access.records, duty: duty, conditions: conditions,
+                judge: conditions.map { ResultJudge($0) },
                 sinceMs: Int64(clamping: sinceMs) - Self.skewMs)
         }
     }
@@ -86,6 +96,11 @@ final class CaseReporter: Sendable {
         let authority = "\(finder.duty.authority)"
         var sources = Set(
             try changed?.flatMap(finder.candidates(changedBy:)) ?? finder.candidates())
+        let startMs = Int64(clamping: access.clock())
+        if changed == nil {
+            let lastMs = searchedMs.withLock { $0[finder.duty.id] } ?? 0
+            sources.formUnion(try finder.mentions(writtenSinceMs: lastMs - Self.overlapMs))
+        }
         let erased = try changed?.filter { try access.state.erasure(of: $0) != nil }
         let keys = erased?.map { FiledReport.key(authority, "\($0)") } ?? [authority]
         var problem: (any Error)?
@@ -100,11 +115,25 @@ final class CaseReporter: Sendable {
                 }
             } catch { problem = problem ?? error }
         }
+        for found in try changed == nil ? questions.store.rows(withKey: authority) : [] {
+            do {
+                let question = try await questions.store.open([found]).first?.value
+                if let source = question?.filing.sources.first { sources.insert(source) }
+            } catch { problem = problem ?? error }
+        }
         for source in sources {
             try Task.checkCancellation()
             do { try await update(source, finder) } catch { problem = problem ?? error }
         }
         if let problem { throw problem }
+        if changed == nil { searchedMs.withLock { $0[finder.duty.id] = startMs } }
+    }
+
+    /// Reports what somebody has decided.
+    func follow(_ question: CaseQuestion) {
+        guard let authority = Identifier(hex: question.authority) else { return }
+        changed.withLock { $0[authority]?.formUnion(question.filing.sources) }
+        queue.add(.report(to: authority))
     }
 
     /// - Parameter unshared: the report that only the authority has.
@@ -112,8 +141,18 @@ final class CaseReporter: Sendable {
         async throws
     {
         let authority = finder.duty.authority
-        let entry = try await reports.get(FiledReport.key("\(authority)", "\(source)"))
-        switch try await finder.finding(source, known: entry?.value ?? unshared) {
+        let key = FiledReport.key("\(authority)", "\(source)")
+        let entry = try await reports.get(key)
+        let asked = try await questions.store.all(withKey: key).map(\.value)
+        var remarks = CaseFinder.Remarks()
+        let finding = try await finder.finding(
+            source, known: entry?.value ?? unshared, asked: asked, remarks: &remarks)
+        try await questions.replace(asked, with: remarks.questions)
+        withheld.withLock { [remarks] all in
+            all[authority]?.remove(source)
+            if remarks.isWithheld { all[authority, default: []].insert(source) }
+        }
+        switch finding {
         case nil: return
         case .report(let filed):
             if let entry, entry.value.report != filed.report, let subject = entry.found.data.subject

@@ -45,6 +45,10 @@ enum PublicHealthRoutes {
         .get, PublicHealthFeature.api + "/reporting")
     static let cases = Route<NoBody, CaseRegister.Page>(.get, PublicHealthFeature.api + "/cases")
     static let oneCase = Route<NoBody, CaseRegister.Entry>(.get, cases.pattern + "/{id}")
+    static let questions = Route<NoBody, CaseQuestions.Page>(
+        .get, PublicHealthFeature.api + "/questions")
+    static let decide = Route<CaseQuestions.Decision, CaseQuestions.Decision>(
+        .post, questions.pattern + "/{id}")
     static let counts = Route<NoBody, Dashboard>(.get, PublicHealthFeature.api + "/counts")
 }
 
@@ -55,7 +59,38 @@ extension PublicHealthFeature: EndpointProvider {
 
     private static let problems = [404, 503, 507]
 
-    package static let endpoints = memberRoutes + authorityRoutes + pages + form
+    package static let endpoints = memberRoutes + questionRoutes + authorityRoutes + pages + form
+
+    private static let deciders = Permissions.Rule.roles(CaseQuestions.deciders)
+    private static let asked = Permissions.Rule.roles(
+        CaseQuestions.deciders.union([.privacyOfficer]))
+
+    private static let questionRoutes: [Endpoint] = [
+        .json(
+            PublicHealthRoutes.questions, name: "listCaseQuestions", permission: asked,
+            traits: [.onRecords],
+            summary: "Results that may be notifiable cases, the oldest first, 100 at a time.",
+            query: [.init(name: "offset", summary: "Results to skip.", schema: APISchema.count)],
+            problems: problems
+        ) { try await PublicHealthHandler($0).questions() },
+        .json(
+            PublicHealthRoutes.decide, name: "decideCaseQuestion", permission: deciders,
+            traits: [.onRecords], summary: "Says whether a result is a notifiable case.",
+            problems: problems + [409]
+        ) { context, decision in
+            try await PublicHealthHandler(context)
+                .decide(context.call.argument(0), isCase: decision.isCase)
+        },
+        .page(
+            PublicHealthPages.questions, name: "caseQuestionsPage", permission: asked,
+            summary: "Results that may be notifiable cases.", problems: [404, 507]
+        ) { try await PublicHealthHandler($0).questionsPage() },
+        .post(
+            PublicHealthPages.questions + "/decide", name: "decideCaseButton",
+            permission: deciders, traits: [.onRecords],
+            summary: "Say whether a result is a notifiable case."
+        ) { try await PublicHealthHandler($0).decideButton() },
+    ]
 
     private static let memberRoutes: [Endpoint] = [
         .json(

@@ -4,6 +4,7 @@ package import CairnKit
 enum PublicHealthPages {
     static let dashboard = "/surveillance"
     static let cases = "/case-reports"
+    static let questions = "/possible-cases"
     static let reporting = "/case-reporting"
 }
 
@@ -168,9 +169,14 @@ extension PublicHealthFeature: PageContributor {
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) throws -> [PageLink] {
         let duties = handlers.node.reportingDuties
-        let own =
+        var own =
             caller.holds(.privacyOfficer)
             ? [PageLink("Case reporting", PublicHealthPages.reporting, .privacy)] : []
+        if caller.holds(.privacyOfficer) || handlers.node.caseQuestions.isDecider(caller),
+            try !duties.outgoing().isEmpty
+        {
+            own.append(PageLink("Possible cases", PublicHealthPages.questions))
+        }
         guard duties.isOfficer(caller), try duties.isAuthority else { return own }
         return own + [
             PageLink("Surveillance", PublicHealthPages.dashboard),

@@ -1,0 +1,113 @@
+import CairnKit
+
+/// What a result says about a disease.
+enum ResultSign: Sendable {
+    case positive, negative, unclear
+
+    /// Signs that disagree are unclear; `nil` for none.
+    static func agreed(_ signs: [ResultSign]) -> ResultSign? {
+        Set(signs).count > 1 ? .unclear : signs.first
+    }
+}
+
+/// The few codes and phrases that are known to be positive or negative. All else is unclear.
+enum ResultWords {
+    /// "Detected", "positive" and "reactive", in SNOMED CT and as LOINC answers.
+    private static let positiveCodes: Set<String> = [
+        "260373001", "10828004", "11214006", "LA11882-0", "LA6576-8",
+    ]
+    private static let negativeCodes: Set<String> = [
+        "260415000", "260385009", "131194007", "LA11883-8", "LA6577-6",
+    ]
+    private static let positive = phrases(
+        "detected,positive,pos,reactive,present,isolated,growth,positiv,nachgewiesen,reaktiv")
+    private static let negative = phrases(
+        "not detected,none detected,undetected,negative,neg,non reactive,nonreactive,not reactive,"
+            + "absent,not isolated,no growth,normal flora,negativ,nicht nachgewiesen,"
+            + "nicht nachweisbar,nicht reaktiv,kein wachstum")
+    /// What denies the organism that follows.
+    private static let denials = phrases("no,kein,keine,negative,no growth,kein nachweis")
+    /// Words beside an organism's name that do not change whether it was found.
+    private static let fillers = phrases(
+        "sp,spp,species,genus,organism,complex,dna,rna,for,of,von,heavy,moderate,enterica,subsp,"
+            + "serovar,enteritidis,typhimurium,pneumophila,falciparum,vivax")
+    /// What a stool culture denies in the same breath.
+    private static let companions = phrases("or,oder,shigella,shigellen,campylobacter,yersinia")
+    /// Words that put a code beside them in doubt.
+    private static let doubts = phrases(
+        "no,not,non,kein,keine,nicht,negative,negativ,absent,equivocal,indeterminate,inconclusive,"
+            + "suspected,possible,presumptive,verdacht,fraglich")
+
+    static func words(_ text: String) -> [String] {
+        IndexText.fold(text).split { !$0.isLetter && !$0.isNumber && $0 != "?" }.map(String.init)
+            .flatMap { $0.contains("?") ? [$0.filter { $0 != "?" }, "?"] : [$0] }
+    }
+
+    /// The texts of a string, or of CodeableConcepts. A code stands in where it has no system.
+    static func texts(_ value: JSONView?) -> [String] {
+        guard let value else { return [] }
+        if let text = value.string { return [text] }
+        let concepts = value.elementsOrSelf.compactMap { CodeableConceptView($0) }
+        let displays: [String] = concepts.flatMap(\.codings).compactMap {
+            $0.display ?? ($0.system == nil ? $0.code : nil)
+        }
+        return concepts.compactMap(\.text) + displays
+    }
+
+    static func hasDoubt(_ texts: [String]) -> Bool {
+        texts.flatMap(words).contains { $0 == "?" || doubts.contains($0) }
+    }
+
+    /// Of a test's value; `nil` for a number, which says nothing without a flag.
+    static func sign(ofValue value: JSONView) -> ResultSign? {
+        if let isFound = value.bool { return isFound ? .positive : .negative }
+        let stated = texts(value)
+        var signs = stated.compactMap { sign(ofPhrase: words($0)) }
+        if value.hasCode(positiveCodes) { signs.append(.positive) }
+        if value.hasCode(negativeCodes) { signs.append(.negative) }
+        if let sign = ResultSign.agreed(signs) {
+            return sign == .positive && hasDoubt(stated) ? .unclear : sign
+        }
+        return stated.contains { $0.contains(where: \.isLetter) } ? .unclear : nil
+    }
+
+    /// Of `interpretation`. "Abnormal" and "high" do not say that something was found.
+    static func sign(ofFlags flags: JSONView?) -> ResultSign? {
+        guard let flags else { return nil }
+        var signs = texts(flags).compactMap { sign(ofPhrase: words($0)) }
+        if flags.hasCode(["POS", "DET", "RR"]) { signs.append(.positive) }
+        if flags.hasCode(["NEG", "ND", "NR"]) { signs.append(.negative) }
+        if flags.hasCode(["IND", "E", "WR"]) { signs.append(.unclear) }
+        return ResultSign.agreed(signs)
+    }
+
+    /// Of a text that names a pathogen at a place. The whole text must be understood.
+    static func sign(of words: [String], naming pathogen: Pathogen, at place: Range<Int>)
+        -> ResultSign
+    {
+        var before = words[..<place.lowerBound].filter { !fillers.contains($0) }
+        var after = words[place.upperBound...].filter { !fillers.contains($0) }
+        if after.contains("or") || after.contains("oder") || before.last == "or",
+            denials.contains(before.first ?? "")
+        {
+            before.removeAll(where: companions.contains)
+            after.removeAll(where: companions.contains)
+        }
+        if denials.contains(before.joined(separator: " ")) {
+            return after.isEmpty || sign(ofPhrase: after) == .positive ? .negative : .unclear
+        }
+        let rest = before + after
+        let found = rest.isEmpty ? ResultSign.positive : sign(ofPhrase: rest) ?? .unclear
+        let isOrganism = pathogen.names.contains(Array(words[place]))
+        return found == .positive && !isOrganism ? .unclear : found
+    }
+
+    private static func sign(ofPhrase words: [String]) -> ResultSign? {
+        let phrase = words.joined(separator: " ")
+        return positive.contains(phrase) ? .positive : negative.contains(phrase) ? .negative : nil
+    }
+
+    private static func phrases(_ list: String) -> Set<String> {
+        Set(list.split(separator: ",").map(String.init))
+    }
+}
