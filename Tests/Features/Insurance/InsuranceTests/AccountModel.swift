@@ -55,8 +55,8 @@ struct AccountModel {
     /// What a claim gets, once an officer has accepted whatever the rules propose.
     struct Verdict {
         var lines: [Shares] = []
-        /// For each day of each line, in order.
-        var accepted: [Bool] = []
+        /// No day is accepted.
+        var isDenied = true
         /// An accepted day is suspect, so an officer must look.
         var mustWait = false
         /// Some day is suspect. Otherwise the rules must decide.
@@ -106,13 +106,13 @@ struct AccountModel {
                     verdict.mayWait = true
                 }
                 if isAccepted {
+                    verdict.isDenied = false
                     taken.insert(service)
                     acceptedUnits[volume, default: 0] += line.units
                     if isSuspect || acceptedUnits[volume, default: 0] > Self.unitsMax {
                         verdict.mustWait = true
                     }
                 }
-                verdict.accepted.append(isAccepted)
                 sum.add(shares)
             }
             verdict.lines.append(sum)

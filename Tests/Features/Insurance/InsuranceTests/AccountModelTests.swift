@@ -45,14 +45,9 @@ import Testing
             if waits { result = plan.adjudicate(claim, facts, review: OfficerReview()) }
             let shares = result.lines.map(Self.shares)
             try #require(shares == verdict.lines, story)
-            let isAccepted = verdict.accepted.contains(true)
-            try #require((result.status != .denied) == isAccepted, story)
+            try #require((result.status == .denied) == verdict.isDenied, story)
             for line in shares { total.add(line) }
             facts.add(AccountEntry(id: "claim \(number)", claim, result))
-            // The ledger's part: an accepted day holds its service.
-            for (day, isHeld) in zip(claim.lines.flatMap(\.days), verdict.accepted) where isHeld {
-                if let identity = day.identity { facts.duplicates.insert(identity) }
-            }
         }
         return total
     }
@@ -189,7 +184,8 @@ import Testing
         for (code, units) in [("DAILY", 10), ("STAY", 1)] {
             let answer = try await run.submit([june(code, from: 1, units: units, "1000")])
             #expect(answer.codes.first == "pending" && answer.codes.contains("outside-coverage"))
-            #expect(try await stage.officer.get(answer.path).shows("2025-06-10"))
+            let seen = try await stage.officer.get(answer.path).json
+            #expect(seen.at("lines.lastDate") == "2025-06-10")
         }
     }
 

@@ -117,7 +117,9 @@ struct PolicyRun {
                 try await stage.clerk.step(claim.path + "/confirmation")
                 try await stage.network.agree()
             } else if due < 0 {
-                try await stage.officer.step(claim.path + "/refund", #"{"reference":"Back"}"#)
+                let reference = "Refund \(document.items("history").count)"
+                try await stage.officer.step(
+                    claim.path + "/refund", #"{"reference":"\#(reference)"}"#)
             }
             cash += due
         }
@@ -156,7 +158,8 @@ struct PolicyRun {
             }
             for type in ["Claim", "ClaimResponse", "ExplanationOfBenefit"] {
                 try await stage.network.eventually("the \(type) follows the ledger") {
-                    let stored = try await stage.clerk.get("/fhir/\(type)/\(claim.id)").json
+                    let path = "/fhir/\(type)/\(claim.id)"
+                    let stored = try await stage.hospital.administrator.get(path).json
                     let ends = isWithdrawn ? ["cancelled", "entered-in-error"] : ["active"]
                     return ends.contains(stored.at("status") ?? "")
                 }
