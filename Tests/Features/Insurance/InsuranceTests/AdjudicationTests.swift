@@ -19,7 +19,8 @@ private func item(_ code: String, _ net: String?, _ more: String = "") -> String
 
 private func resource(_ items: [String], _ more: String = "") throws -> JSONView {
     let lines = items.enumerated().map { #"{"sequence":\#($0 + 1),\#($1)}"# }.joined(separator: ",")
-    return try json(#"{"resourceType":"Claim","created":"2025-03-01","item":[\#(lines)]\#(more)}"#)
+    let period = #""billablePeriod":{"start":"2025-03-01","end":"2025-03-01"}"#
+    return try json(#"{"resourceType":"Claim",\#(period),"item":[\#(lines)]\#(more)}"#)
 }
 
 private func claim(_ items: [String], _ more: String = "") throws -> ClaimContent {
@@ -184,7 +185,7 @@ private func findings(_ resource: JSONObject) -> [String] {
         let lines = ["", "", modifier("76"), modifier("76")].map { item("a", "10", $0) }
         let result = try plan().adjudicate(try claim(lines), try facts())
         #expect(result.lines.map(\.benefit) == [1_000, 0, 1_000, 1_000])
-        let taken = try facts { $0.duplicates = [1] }
+        let taken = try facts { $0.duplicates = [try identity("") ?? ""] }
         let again = try plan().adjudicate(
             try claim([lines[0]]), taken, review: .init(allowsAll: true))
         #expect(brief(again) == "denied 0 0 duplicate")
@@ -232,7 +233,7 @@ private func findings(_ resource: JSONObject) -> [String] {
                 try claim([item("a", "10", #","quantity":{"value":21}"#)]), try facts(),
                 .outlierVolume
             ),
-            (one, try facts { $0.patientClaimsThatDay = 10 }, .outlierVolume),
+            (one, try facts { $0.patientClaims = ["2025-03-01": 10] }, .outlierVolume),
         ]
         for (content, facts, indicator) in cases {
             #expect(
@@ -269,7 +270,8 @@ private func findings(_ resource: JSONObject) -> [String] {
                 .pending, .approved, .denied,
             ])
         let content = try claim([item("a", "100"), item("b", "50")])
-        let authorised = try facts { $0.authorisations = ["A": 1] }
+        let granted = strict.adjudicate(request, review: OfficerReview())
+        let authorised = try facts { $0.add(AccountEntry(id: "1", request, granted)) }
         let coded = #""productOrService":{"coding":[{"code":"0"},{"code":"a"}]},"net":{"value":9}"#
         let twice = strict.adjudicate(try claim([coded, item("a", "9")]), authorised)
         #expect(twice.lines.map(\.authorisation) == ["A", nil] && twice.benefit == 900)
@@ -302,7 +304,7 @@ private func findings(_ resource: JSONObject) -> [String] {
             let content = try claim(items, chance() ? #","total":{"value":\#(amount())}"# : "")
             let known = try facts { facts in
                 if chance() { facts.paidByOthers = [1: cents(), 2: cents()] }
-                if chance() { facts.duplicates = [2] }
+                if chance() { facts.duplicates = [content.lines.last?.identity ?? ""] }
             }
             let review = OfficerReview(
                 amounts: [1: cents()], benefitMax: chance() ? cents() : nil, allowsAll: chance())
@@ -355,9 +357,7 @@ private func findings(_ resource: JSONObject) -> [String] {
                     "resource"]
                 var known = ClaimFacts()
                 known.citedRecords = cited.map { [$0] } ?? []
-                known.duplicates = Set(
-                    content.lines.filter { $0.identity.map(identities.contains) == true }.map(
-                        \.sequence))
+                known.duplicates = identities
                 identities.formUnion(content.lines.compactMap(\.identity))
                 let result = terms.adjudicate(content, known)
                 expectSound(result, "\(file.lastPathComponent)")

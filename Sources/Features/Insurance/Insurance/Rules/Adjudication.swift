@@ -21,20 +21,27 @@ package struct ClaimFacts: Sendable {
     package var deathDay: String?
     /// The claim's contained resources, and the records that came with it with valid proofs.
     package var citedRecords: [JSONView] = []
-    /// Lines whose service is already reserved by another claim.
-    package var duplicates: Set<Int> = []
+    /// The identities of the services that other claims have reserved, each for one day.
+    package var duplicates: Set<String> = []
+    /// Lines whose later days could not be compared with the claims to other insurers.
+    package var unchecked: Set<Int> = []
+    /// Claims on which more was paid than is owed, and not yet refunded.
+    package var unrefunded: [AccountEntry] = []
     /// What other insurers have granted; for a secondary claim, by default what cited responses
     /// say.
     package var paidByOthers: [Int: Int64]?
-    /// By `ClaimLine.code`: how many more lines are authorised.
-    package var authorisations: [String: Int] = [:]
     /// The benefit used in each year, excluding this claim.
     package var used: [Int: BenefitUse] = [:]
-    /// The `ClaimLine.code` of each line in the patient's other claims, by day.
-    package var otherServices: [String: [String]] = [:]
-    /// Other claims for the day of this one's first line.
-    package var patientClaimsThatDay = 0
+    /// The number of the patient's other claims, by day of service.
+    package var patientClaims: [String: Int] = [:]
+    /// The provider's other claims for this one's first day.
     package var providerClaimsThatDay = 0
+    /// What the patient's other claims bill, by `ClaimLine.code`.
+    var services: [String: [BilledService]] = [:]
+    /// The policy's authorisations, oldest first, and what other claims have taken from them.
+    var grants: [Authorisations.Grant] = []
+    var draws: [Draw] = []
+    var unnamedDraws: [Authorisations.UnnamedDraw] = []
 
     package init() {}
 }
@@ -94,6 +101,8 @@ package struct LineOutcome: Sendable, Equatable, Codable {
     package internal(set) var quantity: String?
     /// The days that were claimed before, if its other days were not.
     package internal(set) var duplicateDays: [String]?
+    /// The days that were not accepted, duplicates included, if its other days were.
+    package internal(set) var refusedDays: [String]?
     /// What the plan recognises, before cost sharing.
     package internal(set) var allowed: Int64 = 0
     package internal(set) var benefit: Int64 = 0
@@ -106,8 +115,10 @@ package struct LineOutcome: Sendable, Equatable, Codable {
     package internal(set) var writtenOff: Int64 = 0
     /// Whether the plan accepts the service, or authorises it.
     package internal(set) var isAccepted = false
-    /// The code of the authorisation that it uses up.
+    /// The code of the authorisation that it uses.
     package internal(set) var authorisation: String?
+    /// What it takes from authorisations.
+    package internal(set) var draws: [Draw]?
     /// Fraud indicators included.
     package internal(set) var reasons: [AdjudicationReason] = []
 
@@ -149,6 +160,17 @@ package struct Adjudication: Sendable, Equatable, Codable {
     package var withoutIndicators: Adjudication {
         var copy = self
         for index in lines.indices { copy.lines[index].reasons.removeAll(where: \.isIndicator) }
+        return copy
+    }
+
+    /// A copy that release 0.8.0 can decode: it has `needsReview` for each newer reason.
+    var withFormerReasons: Adjudication {
+        let newer: Set<AdjudicationReason> = [.overlap, .unclearPeriod, .refundOpen]
+        var copy = self
+        for (index, line) in lines.enumerated() where !newer.isDisjoint(with: line.reasons) {
+            copy.lines[index].reasons.removeAll { newer.contains($0) || $0 == .needsReview }
+            copy.lines[index].reasons.append(.needsReview)
+        }
         return copy
     }
 

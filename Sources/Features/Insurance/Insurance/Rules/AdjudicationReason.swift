@@ -17,6 +17,9 @@ package enum AdjudicationReason: String, Sendable, Codable, CaseIterable {
     case needsReview = "needs-review"
     case highAmount = "high-amount"
     case primaryUnknown = "primary-unknown"
+    case overlap
+    case unclearPeriod = "unclear-period"
+    case refundOpen = "refund-open"
     case noPolicy = "no-policy"
     case noEncounter = "no-encounter"
     case afterDeath = "after-death"
@@ -60,6 +63,9 @@ package enum AdjudicationReason: String, Sendable, Codable, CaseIterable {
         case .needsReview: translatable("The insurer decides on this service case by case.")
         case .highAmount: translatable("The insurer checks every claim of this size.")
         case .primaryUnknown: translatable("The claim does not show what the first insurer paid.")
+        case .overlap: translatable("The same service is also billed for some of these days.")
+        case .unclearPeriod: translatable("The claim does not show on which days this was done.")
+        case .refundOpen: translatable("An earlier payment for this service is yet to be refunded.")
         case .noPolicy: translatable("The insurer has no signed policy for this patient.")
         case .noEncounter: "The claim cites no visit on the day of this service."
         case .afterDeath: "The service is dated after the patient's recorded death."

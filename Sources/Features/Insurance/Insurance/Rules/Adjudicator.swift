@@ -1,7 +1,8 @@
 import CairnKit
 
 extension InsurancePlan {
-    /// Applies the plan line by line. With a review, the result is never pending.
+    /// Applies the plan line by line, and to a daily line day by day. With a review, the result is
+    /// never pending.
     package func adjudicate(
         _ claim: ClaimContent, _ facts: ClaimFacts = ClaimFacts(), review: OfficerReview? = nil
     ) -> Adjudication {
@@ -19,13 +20,19 @@ private struct Adjudicator {
     private let paidByOthers: [Int: Int64]?
     private var result: Adjudication
     private var identities: Set<String> = []
-    private var authorisations: [String: Int]
+    /// The services of other claims, and of this one so far, by code.
+    private var billed: [String: [BilledService]]
+    /// The outcome of each of `ClaimLine.days` so far.
+    private var days: [LineOutcome] = []
+    private var authorisations: Authorisations
+    /// Whether a line relies on an authorisation that the policy does not have.
+    private var citesUnknownAuthorisation = false
     private var copayLeft: Int64
     private var benefitLeft: Int64
 
     /// Reasons that send a claim to an officer, beside the fraud indicators.
     private static let referrals: Set<AdjudicationReason> = [
-        .needsReview, .highAmount, .primaryUnknown,
+        .needsReview, .highAmount, .primaryUnknown, .overlap, .unclearPeriod, .refundOpen,
     ]
 
     init(plan: InsurancePlan, claim: ClaimContent, facts: ClaimFacts, review: OfficerReview?) {
@@ -34,7 +41,8 @@ private struct Adjudicator {
         self.facts = facts
         self.review = review
         result = Adjudication(use: claim.use, currency: claim.currency)
-        authorisations = facts.authorisations
+        billed = facts.services
+        authorisations = Authorisations(facts)
         copayLeft = plan.copayment.amount
         benefitLeft = max(0, review?.benefitMax ?? .max)
         let cited = facts.citedRecords.filter {
@@ -49,15 +57,11 @@ private struct Adjudicator {
 
     mutating func run() -> Adjudication {
         let charges = reconcileTotal()
-        let services = claim.lines.map { plan.service(codes: $0.codes, categories: $0.categories) }
         let indicators = FraudIndicators(plan: plan, claim: claim, facts: facts)
-        for (index, line) in claim.lines.enumerated() {
-            var outcome = allow(line, services[index], charge: charges[index])
-            share(&outcome, services[index], year: line.year)
-            if !outcome.isAccepted { outcome.authorisation = nil }
-            if let code = outcome.authorisation { authorisations[code, default: 0] -= 1 }
-            outcome.reasons += indicators.raised(by: line, services[index])
-            result.lines.append(outcome)
+        for (line, charge) in zip(claim.lines, charges) {
+            let outcomes = decide(line, charge: charge, indicators)
+            days += outcomes
+            result.lines.append(LineOutcome(line, days: outcomes))
         }
         if claim.isRounded { result.claimReasons.append(.rounded) }
         if claim.isSecondary, claim.use == .claim, paidByOthers == nil {
@@ -72,15 +76,79 @@ private struct Adjudicator {
         return result
     }
 
+    /// Decides each of a line's days as a line of its own.
+    private mutating func decide(
+        _ line: ClaimLine, charge: Int64, _ indicators: FraudIndicators
+    ) -> [LineOutcome] {
+        let service = plan.service(codes: line.codes, categories: line.categories)
+        let parts = line.days
+        var bars = [AdjudicationReason?]()
+        for part in parts { bars.append(bar(part)) }
+        let payable: [Int64] = zip(parts, bars).map { $1 == .duplicate ? 0 : $0.billed }
+        func spread(_ amount: Int64) -> [Int64] {
+            Money.allocate(max(0, min(amount, payable.reduce(0, +))), by: payable)
+        }
+        let charges = Money.allocate(charge, by: parts.map(\.billed))
+        let set = officerAmount(line).map(spread)
+        let paid = spread(paidByOthers?[line.sequence] ?? 0)
+        var outcomes = [LineOutcome]()
+        for (index, part) in parts.enumerated() {
+            var outcome = LineOutcome(
+                sequence: part.sequence, code: part.code, display: part.display, day: part.day,
+                billed: part.billed, writtenOff: part.billed)
+            if let reason = bars[index] {
+                outcome.reasons = [reason]
+            } else {
+                allow(&outcome, part, service, charge: charges[index], set: set?[index])
+            }
+            share(&outcome, service, year: part.year, paidByOthers: paid[index])
+            if outcome.isAccepted, claim.use == .claim {
+                outcome.reasons += doubts(about: part)
+                billed[part.code, default: []].append(BilledService(part))
+            }
+            draw(&outcome)
+            outcome.reasons += indicators.raised(by: part, service)
+            outcomes.append(outcome)
+        }
+        return outcomes
+    }
+
+    /// What the rules cannot judge about a payable line's days.
+    private func doubts(about line: ClaimLine) -> [AdjudicationReason] {
+        let isOverlap =
+            line.identities.contains(where: facts.duplicates.contains)
+            || billed[line.code, default: []].contains { $0.overlaps(line) }
+        let doubts: [(Bool, AdjudicationReason)] = [
+            (isOverlap, .overlap),
+            (line.isUnclear || facts.unchecked.contains(line.sequence), .unclearPeriod),
+            (facts.unrefunded.contains { $0.bills(line) }, .refundOpen),
+        ]
+        return doubts.filter(\.0).map(\.1)
+    }
+
+    /// Takes from the authorisations what an accepted line uses, which an officer may have lowered.
+    private mutating func draw(_ line: inout LineOutcome) {
+        var draws: [Draw] = line.isAccepted ? line.draws ?? [] : []
+        var left = line.allowed
+        for index in draws.indices {
+            draws[index].amount = min(draws[index].amount, left)
+            left -= draws[index].amount
+        }
+        authorisations.take(draws)
+        line.draws = draws
+        line.authorisation = draws.first.flatMap(authorisations.code(of:))
+    }
+
     private var status: Adjudication.Status {
-        let accepted = result.lines.filter(\.isAccepted)
+        if review == nil, citesUnknownAuthorisation { return .pending }
+        let accepted = days.filter(\.isAccepted)
         guard !accepted.isEmpty else { return .denied }
         let reasons = result.claimReasons + accepted.flatMap(\.reasons)
         if review == nil, reasons.contains(where: { $0.isIndicator || Self.referrals.contains($0) })
         {
             return .pending
         }
-        let isWhole = result.lines.allSatisfy { line in
+        let isWhole = days.allSatisfy { line in
             line.reasons.contains(.noPrice)
                 || line.isAccepted && line.writtenOff == 0 && line.uncovered == 0
         }
@@ -110,16 +178,12 @@ private struct Adjudicator {
     }
 
     /// Decides how much of a line the plan recognises, and who bears the rest.
+    ///
+    /// - Parameter set: the amount that an officer allows.
     private mutating func allow(
-        _ line: ClaimLine, _ service: InsurancePlan.Service, charge: Int64
-    ) -> LineOutcome {
-        var outcome = LineOutcome(
-            sequence: line.sequence, code: line.code, display: line.display, day: line.day,
-            billed: line.billed, writtenOff: line.billed)
-        if let bar = bar(line) {
-            outcome.reasons = [bar]
-            return outcome
-        }
+        _ outcome: inout LineOutcome, _ line: ClaimLine, _ service: InsurancePlan.Service,
+        charge: Int64, set: Int64?
+    ) {
         var allowed = line.billed
         func limit(_ amount: Int64?, _ reason: AdjudicationReason) {
             guard let amount, amount < allowed else { return }
@@ -131,24 +195,32 @@ private struct Adjudicator {
         let charged = allowed
         let tariff = service.tariff.flatMap { ExactDecimal($0, places: 0).times(line.quantity) }
         limit(tariff?.rounded(places: 0)?.value, .aboveTariff)
-        let granted = line.codes.first { authorisations[$0.code, default: 0] > 0 }?.code
-        if service.needsAuthorisation, claim.use == .claim { outcome.authorisation = granted }
-        let isUnauthorised = service.needsAuthorisation && granted == nil
-        var isDenied = true
-        if service.coverage == .excluded {
+        var isDenied = service.coverage == .excluded
+        if isDenied {
             outcome.reasons = outcome.reasons.filter { $0 != .aboveTariff } + [.notCovered]
-        } else if isUnauthorised, claim.use == .claim {
-            outcome.reasons.append(.authorisationRequired)
         } else {
-            isDenied = false
             // A tariff names no unit, so it may be for the bottle and not for each mL in it.
             let mayExceedTariff = line.isMeasured && allowed > (service.tariff ?? Int64.max)
-            if isUnauthorised || mayExceedTariff || service.coverage == .review {
-                outcome.reasons.append(.needsReview)
+            var needsReview =
+                mayExceedTariff || service.coverage == .review
+                || line.billed > 0 && line.thousandths == 0
+            let draws =
+                service.needsAuthorisation
+                ? authorisations.draws(for: line, allowed: allowed, named: claim.preAuthRefs) : []
+            if service.needsAuthorisation, claim.use == .claim {
+                outcome.draws = draws
+                limit(draws.map(\.amount).reduce(0, +), .authorisationRequired)
+                let isKnown = claim.preAuthRefs.allSatisfy(authorisations.knows)
+                citesUnknownAuthorisation = citesUnknownAuthorisation || !isKnown
+                needsReview = !isKnown || needsReview && !draws.isEmpty
+            } else if service.needsAuthorisation {
+                // A request is never granted by the rules, since that would add to what is left.
+                needsReview = needsReview || claim.use == .preauthorization || draws.isEmpty
             }
+            if needsReview { outcome.reasons.append(.needsReview) }
         }
         if isDenied { allowed = 0 }
-        if let set = officerAmount(line), set != allowed || line.billed == 0 {
+        if let set, set != allowed || line.billed == 0 {
             allowed = set
             isDenied = review?.isDenial == true || review?.amounts[line.sequence] == 0
             if set == line.billed, !isDenied { outcome.reasons = [] }
@@ -160,14 +232,13 @@ private struct Adjudicator {
             outcome.uncovered = max(0, charged - allowed)
         }
         outcome.writtenOff = line.billed - allowed - outcome.uncovered
-        return outcome
     }
 
     /// Returns the reason, if any, why not even an officer can approve payment of the line.
     private mutating func bar(_ line: ClaimLine) -> AdjudicationReason? {
         if claim.use == .claim {
             guard let identity = line.identity else { return .noPrice }
-            if facts.duplicates.contains(line.sequence) || !identities.insert(identity).inserted {
+            if facts.duplicates.contains(identity) || !identities.insert(identity).inserted {
                 return .duplicate
             }
         }
@@ -178,13 +249,12 @@ private struct Adjudicator {
     private func officerAmount(_ line: ClaimLine) -> Int64? {
         guard let review else { return nil }
         if review.isDenial { return 0 }
-        let amount = review.amounts[line.sequence] ?? (review.allowsAll ? line.billed : nil)
-        return amount.map { max(0, min($0, line.billed)) }
+        return review.amounts[line.sequence] ?? (review.allowsAll ? line.billed : nil)
     }
 
     /// Divides the allowed amount between the patient and the insurers.
     private mutating func share(
-        _ line: inout LineOutcome, _ service: InsurancePlan.Service, year: Int
+        _ line: inout LineOutcome, _ service: InsurancePlan.Service, year: Int, paidByOthers: Int64
     ) {
         let before = facts.used[year] ?? BenefitUse()
         let now = result.usage[year] ?? BenefitUse()
@@ -204,9 +274,7 @@ private struct Adjudicator {
         line.benefit -= overLimit
         line.uncovered += overLimit
         let credited = line.deductible
-        if !line.reasons.contains(.duplicate) {
-            line.credit(paidByOthers?[line.sequence] ?? 0, isSecondary: claim.isSecondary)
-        }
+        line.credit(paidByOthers, isSecondary: claim.isSecondary)
         let cut = max(0, line.benefit - benefitLeft)
         line.benefit -= cut
         line.writtenOff += cut
@@ -226,6 +294,35 @@ private struct Adjudicator {
 }
 
 extension LineOutcome {
+    /// The sum of the outcomes of a line's days.
+    fileprivate init(_ line: ClaimLine, days: [LineOutcome]) {
+        self.init(
+            sequence: line.sequence, code: line.code, display: line.display, day: line.day,
+            billed: line.billed)
+        func daysWhere(_ test: (LineOutcome) -> Bool) -> [String]? {
+            let found = days.filter(test).map(\.day)
+            return found.isEmpty || found.count == days.count ? nil : found
+        }
+        lastDay = line.lastDay == line.day ? nil : line.lastDay
+        quantity = line.quantity == ExactDecimal(1) ? nil : line.quantity.description
+        duplicateDays = daysWhere { $0.reasons.contains(.duplicate) }
+        refusedDays = daysWhere { !$0.isAccepted }
+        for day in days {
+            allowed += day.allowed
+            benefit += day.benefit
+            deductible += day.deductible
+            copay += day.copay
+            uncovered += day.uncovered
+            otherPayer += day.otherPayer
+            writtenOff += day.writtenOff
+            isAccepted = isAccepted || day.isAccepted
+            authorisation = authorisation ?? day.authorisation
+            for reason in day.reasons where !reasons.contains(reason) { reasons.append(reason) }
+        }
+        let all: [Draw] = days.flatMap { $0.draws ?? [] }
+        draws = all.isEmpty ? nil : all
+    }
+
     /// Coordination of benefits: another insurer's payment relieves the patient first, and then
     /// this insurer, so that together they never pay more than was billed. A primary insurer is
     /// relieved last.

@@ -1,43 +1,5 @@
 package import CairnKit
 
-/// One item of a claim. Amounts are in the minor unit of the claim's currency.
-package struct ClaimLine: Sendable {
-    package let sequence: Int
-    /// The service in words.
-    package let display: String
-    /// `YYYY-MM-DD`, in the time zone in which it was written.
-    package let day: String
-    /// The same as `day`, unless it bills a period.
-    package let lastDay: String
-    /// Its price, or its part of the claim's total if it has none.
-    package internal(set) var billed: Int64
-    /// The same for every claim that bills this service: code, day, site and repeat, without the
-    /// patient. `nil` for a line that bills nothing.
-    package internal(set) var identity: String?
-
-    let codes: [ServiceCode]
-    /// The codes of the item's category, and the claim's type.
-    let categories: [ServiceCode]
-    let quantity: ExactDecimal
-    /// Whether the quantity is part of a pack's contents, such as mL or puffs.
-    let isMeasured: Bool
-    let isPriced: Bool
-    /// Quantity times unit price times factor, if there is a unit price.
-    let computed: Int64?
-    let marks: ServiceMarks
-    /// When the service began, if the line gives a time of day.
-    let startMs: Int64?
-
-    fileprivate static let measures: Set<String> = [
-        "ml", "cc", "g", "gram", "grams", "puff", "puffs", "doses", "drops", "sprays",
-    ]
-
-    /// The code that identifies the service, in capitals.
-    package var code: String { codes.first?.code ?? "" }
-    /// The benefit year.
-    package var year: Int { Int(day.prefix(4)) ?? 0 }
-}
-
 /// What adjudication reads of a FHIR Claim.
 package struct ClaimContent: Sendable {
     /// `Claim.use`.
@@ -45,6 +7,11 @@ package struct ClaimContent: Sendable {
 
     /// The limit of an X12 institutional claim, the largest kind.
     package static let linesMax = 999
+    /// The days of all lines together. Each takes up to three of a claim's 4,096 ledger tokens.
+    static let lineDaysMax = 1_365
+    private static let measures: Set<String> = [
+        "ml", "cc", "g", "gram", "grams", "puff", "puffs", "doses", "drops", "sprays",
+    ]
     /// The extension in which the provider's node names the drug of `Claim.prescription`. The
     /// prescription's id is not stable: it depends on how the prescription arrived.
     static let drugExtension = "urn:cairn:prescribed-drug"
@@ -67,6 +34,9 @@ package struct ClaimContent: Sendable {
 
     /// The sum of the lines.
     package var billed: Int64 { lines.reduce(0) { $0 + $1.billed } }
+
+    /// The earliest day of its lines.
+    var firstDay: String { lines.map(\.day).min() ?? "" }
 
     /// - Parameter defaultCurrency: for a claim that names none.
     package init(_ claim: JSONView, defaultCurrency: String = "USD") throws(RuleError) {
@@ -139,7 +109,7 @@ package struct ClaimContent: Sendable {
     }
 
     /// Assigns the unpriced remainder of the total to the first line without a price, and sets the
-    /// `identity` of each billed line.
+    /// `identities` of each billed line.
     private mutating func identify(_ items: [JSONView], of claim: JSONView) {
         if let total, total > linesTotal, let index = lines.firstIndex(where: { !$0.isPriced }) {
             lines[index].billed = total - linesTotal
@@ -150,28 +120,45 @@ package struct ClaimContent: Sendable {
                 (Self.integer(info["sequence"]), $0)
             }
         }
+        let lineDays = lines.filter { $0.billed > 0 }.reduce(0) { $0 + $1.dayCount }
         var repeats: [String: Int] = [:]
         for (index, line) in lines.enumerated() where line.billed > 0 {
-            var parts = [line.code, line.day, line.marks.site]
+            var code = line.code
             // An unpriced line without a drug code names the visit, but bills the drug prescribed
             // at that visit.
             if let order, !line.isPriced, !line.codes.contains(where: \.isDrug) {
-                parts[0] = "prescription \(order)"
+                code = "prescription \(order)"
             }
             // A dispense is billed once, whatever date the line has.
             let named = items[index].items("informationSequence").map(Self.integer)
             let cited = dispenses.filter { named.isEmpty || named.contains($0.0) }
-            if cited.count == 1, type == "pharmacy" || line.codes.contains(where: \.isDrug) {
-                parts[1] = "dispense \(cited[0].1)"
+            let isDrug = type == "pharmacy" || line.codes.contains(where: \.isDrug)
+            let dispense: String? = cited.count == 1 && isDrug ? "dispense \(cited[0].1)" : nil
+            let hasDays = dispense == nil && line.dayCount > 1
+            let count = hasDays && lineDays <= Self.lineDaysMax ? line.dayCount : 1
+            let startMs = line.period.start.flatMap(Instant.parse)
+            for offset in 0..<count {
+                let when = dispense ?? ServiceDay.adding(offset, to: line.day)
+                var identity = Self.joined([code, when, line.marks.site])
+                if line.marks.isRepeat {
+                    let laterMs = Int64(offset) * Duration.days(1).signedMs
+                    identity += " repeat \(startMs.map { $0 + laterMs } ?? 0)"
+                    repeats[identity, default: 0] += 1
+                    identity += " \(repeats[identity, default: 0])"
+                }
+                lines[index].identities.append(identity)
             }
-            var identity = parts.map { "\($0.utf8.count):\($0)" }.joined()
-            if line.marks.isRepeat {
-                identity += " repeat \(line.startMs ?? 0)"
-                repeats[identity, default: 0] += 1
-                identity += " \(repeats[identity, default: 0])"
-            }
-            lines[index].identity = identity
+            let mark = line.marks.isRepeat ? "repeat" : ""
+            lines[index].kind = Self.joined([code, dispense ?? "", line.marks.site, mark])
+            let isDaily = count > 1 && use != .preauthorization && line.dividesByDay
+            lines[index].isDaily = isDaily
+            let spansYears = line.day.prefix(4) != line.lastDay.prefix(4)
+            if hasDays && count == 1 || spansYears && !isDaily { lines[index].isUnclear = true }
         }
+    }
+
+    private static func joined(_ parts: [String]) -> String {
+        parts.map { "\($0.utf8.count):\($0)" }.joined()
     }
 
     /// The drug of the claim's prescription, else the prescription's id.
@@ -193,28 +180,40 @@ package struct ClaimContent: Sendable {
         }
         guard let sequence = item["sequence"] == nil ? index + 1 : Self.integer(item["sequence"])
         else { throw RuleError("\(path).sequence must be a positive whole number") }
-        let start = item["servicedPeriod"]?["start"]
-        let date = [
-            item["servicedDate"], start, item["servicedPeriod"]?["end"],
-            Self.procedureDate(of: item, in: claim), claim["billablePeriod"]?["start"],
-            claim["created"],
-        ].lazy.compactMap { $0?.string }.first
-        guard let day = ServiceDay.first(of: date) else {
+        let (start, end) = Self.dates(of: item, in: claim)
+        guard let day = ServiceDay.first(of: start ?? end ?? claim["created"]?.string) else {
             throw RuleError("\(path) needs a date such as 2025-03-01 in servicedDate")
         }
         let computed = try product(item, path)
         let price = try price(item, path)
+        let quantity =
+            try Self.number(item["quantity"]?["value"], path + ".quantity") ?? ExactDecimal(1)
+        // One service with the time at which it began needs no end.
+        let isMoment = end == nil && ServiceDay.namesTime(start) && quantity <= ExactDecimal(1)
+        let last: String? = isMoment ? day : ServiceDay.last(of: end)
+        let period = item["servicedPeriod"]
         return ClaimLine(
             sequence: sequence, display: ServiceCode.words(of: item["productOrService"]) ?? code,
-            day: day, lastDay: day, billed: price ?? 0, identity: nil, codes: codes,
+            day: day, lastDay: max(day, last ?? day), billed: price ?? 0, codes: codes,
             categories: ServiceCode.all(in: item["category"]) + [ServiceCode(type)],
-            quantity: try Self.number(item["quantity"]?["value"], path + ".quantity")
-                ?? ExactDecimal(1),
-            isMeasured: ClaimLine.measures.contains(
+            quantity: quantity,
+            isMeasured: Self.measures.contains(
                 item.quantity("quantity")?.unitText?.lowercased() ?? ""),
             isPriced: price != nil, computed: computed,
             marks: ServiceMarks(item, isDental: type == "oral"),
-            startMs: start?.string.flatMap(Instant.parse))
+            period: (start: period?["start"]?.string, end: period?["end"]?.string),
+            isUnclear: start == nil || (last ?? "") < day)
+    }
+
+    /// When a line's service began and ended, by the first element that dates it.
+    private static func dates(of item: JSONView, in claim: JSONView) -> (String?, String?) {
+        if let date = item["servicedDate"]?.string { return (date, date) }
+        let start = item["servicedPeriod"]?["start"]?.string
+        let end = item["servicedPeriod"]?["end"]?.string
+        if start != nil || end != nil { return (start, end) }
+        if let date = procedureDate(of: item, in: claim)?.string { return (date, date) }
+        guard let from = claim["billablePeriod"]?["start"]?.string else { return (nil, nil) }
+        return (from, claim["billablePeriod"]?["end"]?.string)
     }
 
     /// `net`, else the product of quantity, unit price and factor, else the sum of the details.
@@ -296,19 +295,5 @@ package struct ClaimContent: Sendable {
 
     private static func tooLarge(_ path: String) -> RuleError {
         RuleError("\(path) exceeds the largest amount, \(Money.minorMax) minor units")
-    }
-}
-
-/// Days as `YYYY-MM-DD`, which sort as text.
-enum ServiceDay {
-    /// The first day that a FHIR date or dateTime may mean.
-    static func first(of text: String?) -> String? { day(text, filler: "0000-01-01") }
-
-    /// An upper bound of the days that it may mean.
-    static func last(of text: String?) -> String? { day(text, filler: "0000-12-31") }
-
-    private static func day(_ text: String?, filler: String) -> String? {
-        guard let text, FHIRTime.range(text) != nil else { return nil }
-        return String(text.prefix(filler.count) + filler.dropFirst(text.count))
     }
 }

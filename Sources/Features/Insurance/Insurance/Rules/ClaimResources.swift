@@ -65,10 +65,12 @@ package struct ClaimResources {
         resource.add("insurance", [JSONObject(["focal": true, "coverage": policy])])
         resource.add(
             "item",
-            zip(result.lines, claim.items("item")).map { line, item in
-                JSONObject([
+            zip(result.lines, claim.items("item")).map { line, item -> JSONObject in
+                let day: String? = line.lastDay == nil ? line.day : nil
+                let period = line.lastDay.map { JSONObject(["start": line.day, "end": $0]) }
+                return JSONObject([
                     "sequence": line.sequence, "productOrService": item["productOrService"],
-                    "modifier": item["modifier"], "servicedDate": line.day,
+                    "modifier": item["modifier"], "servicedDate": day, "servicedPeriod": period,
                     "quantity": item["quantity"], "net": result.money(line.billed),
                     "bodySite": item["bodySite"],
                     "adjudication": entries(line, result),

@@ -14,8 +14,10 @@ struct FraudIndicators {
     private let deathDay: String?
     private let visits: [Period]
     private let supplies: [(codes: [ServiceCode], quantity: ExactDecimal?, period: Period)]
-    /// The codes of each billed line of this claim and the patient's others, by day.
-    private let billed: [String: [[ServiceCode]]]
+    /// The billed days of this claim that no other claim has.
+    private let own: [ClaimLine]
+    /// Those and the services of the patient's other claims, by code.
+    private let billed: [String: [BilledService]]
 
     init(plan: InsurancePlan, claim: ClaimContent, facts: ClaimFacts) {
         self.plan = plan
@@ -42,24 +44,31 @@ struct FraudIndicators {
                 (time?.lowMs ?? .min, time?.highMs ?? .max)
             )
         }
-        var billed = facts.otherServices.mapValues { $0.map { [ServiceCode($0)] } }
-        for line in claim.lines where line.billed > 0 {
-            billed[line.day, default: []].append(line.codes)
+        let own = claim.lines.flatMap(\.days).filter { line in
+            line.identity.map { !facts.duplicates.contains($0) } ?? false
         }
+        var billed = facts.services
+        for line in own { billed[line.code, default: []].append(BilledService(line)) }
+        self.own = own
         self.billed = billed
     }
 
+    /// - Parameter line: one of `ClaimLine.days`.
     func raised(by line: ClaimLine, _ service: InsurancePlan.Service) -> [AdjudicationReason] {
         guard line.billed > 0 || claim.use != .claim else { return [] }
         let isDrug = claim.type == "pharmacy" || line.codes.contains(where: \.isDrug)
         let isDone = claim.use == .claim
         let isCovered =
             line.day >= ServiceDay.first(of: facts.coverageStart) ?? line.day
-            && line.day <= ServiceDay.last(of: facts.coverageEnd) ?? line.day
+            && line.lastDay <= ServiceDay.last(of: facts.coverageEnd) ?? line.lastDay
+        // A period that is priced once does not say on which of its inner days she was seen.
+        let isVisited = [line.day, line.lastDay].allSatisfy { day in
+            visits.contains { Self.isNear($0, day) }
+        }
         let signs: [(Bool, AdjudicationReason)] = [
             (!facts.hasPolicy, .noPolicy),
-            (isDone && !isDrug && !visits.contains { Self.isNear($0, line.day) }, .noEncounter),
-            (line.day > deathDay ?? line.day, .afterDeath), (!isCovered, .outsideCoverage),
+            (isDone && !isDrug && !isVisited, .noEncounter),
+            (line.lastDay > deathDay ?? line.lastDay, .afterDeath), (!isCovered, .outsideCoverage),
             (isDone && isDrug && !isSupplied(line), .notDispensed),
             (isUnbundled(line), .unbundling),
             (isOutlier(line, service, isDrug: isDrug), .outlierVolume),
@@ -90,8 +99,14 @@ struct FraudIndicators {
         plan.bundles.contains { bundle in
             let members = [bundle.code] + bundle.parts
             guard members.contains(where: line.codes.matches) else { return false }
-            let day = billed[line.day] ?? []
-            return members.count { member in day.contains { $0.matches(member) } } > 1
+            let near = own.filter { BilledService($0).sharesDay(with: line) }
+            let found = members.filter { member in
+                near.contains { $0.codes.matches(member) }
+                    || facts.services[member.code, default: []].contains {
+                        $0.sharesDay(with: line)
+                    }
+            }
+            return found.count > 1
         }
     }
 
@@ -99,7 +114,7 @@ struct FraudIndicators {
         -> Bool
     {
         let limits = plan.thresholds
-        if facts.patientClaimsThatDay >= limits.patientClaimsPerDay
+        if facts.patientClaims[line.day, default: 0] >= limits.patientClaimsPerDay
             || facts.providerClaimsThatDay >= limits.providerClaimsPerDay ?? .max
         {
             return true
@@ -107,7 +122,9 @@ struct FraudIndicators {
         guard let most = service.quantityMax ?? (isDrug ? nil : limits.quantity) else {
             return false
         }
-        let lines = billed[line.day]?.count { $0.first?.code == line.code } ?? 0
-        return lines > most || line.quantity > ExactDecimal(most)
+        // A line counts as at least one unit, and a period that is priced once on its first day.
+        let units = billed[line.code, default: []].filter { $0.day == line.day }
+            .reduce(Int64(0)) { min($0 + max(1_000, $1.thousandths), Money.minorMax) }
+        return ExactDecimal(max(units, line.thousandths), places: 3) > ExactDecimal(most)
     }
 }

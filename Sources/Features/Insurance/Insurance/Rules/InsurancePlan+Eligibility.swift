@@ -1,8 +1,9 @@
 package import CairnKit
 
 extension InsurancePlan {
-    /// The answer to a CoverageEligibilityRequest: whether the policy is in force on the day asked
-    /// about, what is left of that year's deductible and limit, and the terms of each item.
+    /// The answer to a CoverageEligibilityRequest: whether the policy is in force on every day
+    /// asked about, what is left of the first day's yearly deductible and limit, and the terms of
+    /// each item.
     ///
     /// - Parameters:
     ///   - facts: the policy's period and use.
@@ -18,9 +19,11 @@ extension InsurancePlan {
     ) -> JSONObject {
         let asked = request["servicedDate"] ?? request["servicedPeriod"]?["start"]
         let day = ServiceDay.first(of: asked?.string) ?? String(created.prefix(10))
+        let end = request["servicedPeriod"]?["end"]?.string
+        let lastDay = max(day, ServiceDay.last(of: end ?? asked?.string) ?? day)
         let isInForce =
             isActive && day >= ServiceDay.first(of: facts.coverageStart) ?? day
-            && day <= ServiceDay.last(of: facts.coverageEnd) ?? day
+            && lastDay <= ServiceDay.last(of: facts.coverageEnd) ?? lastDay
         let used = facts.used[Int(day.prefix(4)) ?? 0] ?? BenefitUse()
         let items =
             [balance(used)] + request.items("item").prefix(ClaimContent.linesMax).compactMap(item)
@@ -31,12 +34,19 @@ extension InsurancePlan {
         ])
         let purposes = request.items("purpose").compactMap(\.string)
         let verdict = isInForce ? "is in force" : "is not in force"
+        let isPeriod = lastDay != day
+        let period = JSONObject(["start": day, "end": lastDay])
+        let days =
+            isPeriod
+            ? "every day from \(FHIRTime.words(day)) to \(FHIRTime.words(lastDay))"
+            : FHIRTime.words(day)
         return JSONObject([
             "resourceType": "CoverageEligibilityResponse", "status": "active",
             "purpose": purposes.isEmpty ? ["validation", "benefits"] : purposes,
-            "patient": references.patient, "servicedDate": day, "created": created,
+            "patient": references.patient, "servicedDate": isPeriod ? nil : day,
+            "servicedPeriod": isPeriod ? period : nil, "created": created,
             "request": references.request, "outcome": "complete",
-            "disposition": "The policy \(verdict) on \(FHIRTime.words(day)).",
+            "disposition": "The policy \(verdict) on \(days).",
             "insurer": references.insurer, "insurance": [insurance],
         ])
     }

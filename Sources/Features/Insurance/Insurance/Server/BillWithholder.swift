@@ -113,6 +113,8 @@ extension ClaimView {
             adjudication?.lines[place].code = Self.placeholder.uppercased()
             adjudication?.lines[place].display = Self.placeholder
             adjudication?.lines[place].authorisation = nil
+            adjudication?.lines[place].draws = nil
+            adjudication?.lines[place].quantity = nil
         }
     }
 

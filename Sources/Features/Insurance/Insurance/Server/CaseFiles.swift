@@ -160,12 +160,19 @@ struct ClaimSubmission: Codable, Sendable {
     /// The directory records that the bill names.
     var cited: [Opening]
     let insured: Insured
-    /// By line.
+    /// By line, for its first day.
     let tokens: [Int: Tokens]
+    /// By line, for each of its later days; `nil` from a release up to 0.8.0.
+    var laterTokens: [Int: [Tokens]]?
     /// What another insurer has granted, by line; `nil` where the provider's node does not know.
     let paidByOthers: [Int: Int64]?
     /// `nil` in a file of release 0.5.0, which has the whole Claim and all cited records.
     var evidence: Evidence?
+
+    /// By line, in the order of `ClaimLine.identities`.
+    var dayTokens: [Int: [Tokens]] {
+        tokens.mapValues { [$0] }.merging(laterTokens ?? [:]) { $0 + $1 }
+    }
 }
 
 /// What the insurer tells the provider. The ledger has the hash of its encoding.
@@ -208,6 +215,15 @@ struct ClaimFile: Codable, Sendable {
     /// The newest decision of an officer.
     var review: OfficerReview?
     var usage = Account.Usage()
+
+    /// The bill, and the insurer's last word on it.
+    var decided: (content: ClaimContent, outcome: ClaimOutcome) {
+        get throws {
+            let last: ClaimOutcome = try outcome.decoded()
+            let currency = last.adjudication.currency
+            return (try ClaimContent(submission.claim.content.json, defaultCurrency: currency), last)
+        }
+    }
 }
 
 /// The names of the calls from a provider or a patient's member to an insurer, and of the

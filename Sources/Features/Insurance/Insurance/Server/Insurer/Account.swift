@@ -8,21 +8,31 @@ import InsuranceContract
 /// gives out once. So no decision can overlook an earlier one, and the tokens lead to all of the
 /// account's claims. Without the insurer's key the tokens cannot be linked.
 struct Account: Sendable {
-    /// One claim's part.
+    /// What a claim's file says about its account. The rest follows from its bill and outcome.
     struct Usage: Codable, Sendable {
         var account = ""
-        var benefits: [Int: BenefitUse] = [:]
-        /// The codes of its accepted lines, by day.
-        var services: [String: [String]] = [:]
-        /// By code: authorisations that it grants (positive) or uses (negative).
-        var authorisations: [String: Int] = [:]
+    }
+
+    /// One claim's part.
+    struct Part: Sendable {
+        /// The version of the file from which it was read; 0 for none.
+        var version: UInt32 = 0
+        /// `nil` if the claim was erased, or has moved to a policy that was signed while it waited.
+        var entry: AccountEntry?
+        /// What the provider has received and not returned, and what the last decision grants.
+        var paid: Int64 = 0
+        var benefit: Int64 = 0
+        var isCancelled = false
     }
 
     let name: String
     /// Decisions so far.
     var turns = 0
-    /// With the version of the file from which the usage was read; 0 for none.
-    var claims: [Identifier: (version: UInt32, usage: Usage)] = [:]
+    var claims: [Identifier: Part] = [:]
+    /// The claims, by their first decision.
+    private(set) var order: [Identifier] = []
+
+    init(name: String) { self.name = name }
 
     /// The name of the account of a provider's patient who has no policy.
     static func name(of insured: Insured, at provider: Data) -> String {
@@ -31,21 +41,33 @@ struct Account: Sendable {
 
     func nextTurn(_ key: InsuranceKey) -> Digest { key.token("turn", name, "\(turns)") }
 
-    /// Adds to `facts` the usage of all claims except `id`, and their services on the given days.
-    func inform(_ facts: inout ClaimFacts, besides id: Identifier?, days: [String] = []) {
-        let wanted = Set(days)
-        for (other, (_, usage)) in claims where other != id {
-            for (year, use) in usage.benefits {
-                let sum = facts.used[year] ?? BenefitUse()
-                facts.used[year] = BenefitUse(
-                    deductible: min(sum.deductible + use.deductible, Money.minorMax),
-                    paid: min(sum.paid + use.paid, Money.minorMax))
-            }
-            for (day, codes) in usage.services where wanted.contains(day) {
-                facts.otherServices[day, default: []] += codes
-                if day == days.first { facts.patientClaimsThatDay += 1 }
-            }
-            facts.authorisations.merge(usage.authorisations, uniquingKeysWith: +)
+    mutating func include(_ id: Identifier) {
+        guard claims[id] == nil else { return }
+        claims[id] = Part()
+        order.append(id)
+    }
+
+    /// Takes a claim's part from a version of its file.
+    mutating func read(_ id: Identifier, from file: ClaimFile?, version: UInt32) throws {
+        include(id)
+        var part = Part(version: version)
+        if let file, file.usage.account == name {
+            let (content, outcome) = try file.decided
+            part.entry = AccountEntry(id: "\(id)", content, outcome.adjudication)
+            part.paid = outcome.events.paid
+            part.benefit = outcome.adjudication.benefit
+        }
+        claims[id] = part
+    }
+
+    /// Adds all claims except `id` to `facts`.
+    ///
+    /// - Parameter replaced: the claim whose payments `id` takes over.
+    func inform(_ facts: inout ClaimFacts, besides id: Identifier?, replaced: Identifier? = nil) {
+        for other in order where other != id && other != replaced {
+            guard let part = claims[other], let entry = part.entry else { continue }
+            if !part.isCancelled { facts.add(entry) }
+            if part.paid > (part.isCancelled ? 0 : part.benefit) { facts.unrefunded.append(entry) }
         }
     }
 }
@@ -69,20 +91,16 @@ struct AccountBook: InsurancePart {
         var account = insurance.accounts.withLock { $0.accounts[name] } ?? Account(name: name)
         let key = try store.key
         while let id = try state.overlay.claim(holding: account.nextTurn(key)) {
-            if account.claims[id] == nil { account.claims[id] = (0, Account.Usage()) }
+            account.include(id)
             account.turns += 1
         }
         for (id, known) in account.claims {
-            guard let entry = try state.overlay.insurance(id), entry.status != .cancelled else {
-                account.claims[id] = (0, Account.Usage())
-                continue
+            guard let entry = try state.overlay.insurance(id) else { continue }
+            if entry.fileVersion != known.version {
+                let file = try await insurance.decider.file(id, entry)
+                try account.read(id, from: file, version: entry.fileVersion)
             }
-            guard entry.fileVersion != known.version else { continue }
-            // A claim moves to a policy that was signed while it waited.
-            let usage = try await insurance.decider.file(id, entry)?.usage
-            account.claims[id] = (
-                entry.fileVersion, usage?.account == name ? usage ?? known.usage : Account.Usage()
-            )
+            account.claims[id]?.isCancelled = entry.status == .cancelled
         }
         remember(account)
         return account

@@ -108,7 +108,7 @@ struct ClaimDecider: InsurancePart {
         let earlier: ClaimOutcome? = file.outcome.isEmpty ? nil : try file.outcome.decoded()
         var content = try readable { try ClaimContent(claim) }
         let policy = try await insurance.policyRegister.policy(
-            of: file.submission.insured, on: content.lines[0].day, kept: earlier?.policy)
+            of: file.submission.insured, on: content.firstDay, kept: earlier?.policy)
         let plan =
             if let policy { policy.plan } else {
                 try await insurance.planCatalogue.plan("standard") ?? .standard
@@ -126,34 +126,60 @@ struct ClaimDecider: InsurancePart {
         }
         facts.citedRecords = cited
         let provider = try await ledger.entry(id).member
+        var carried: (from: Identifier, amount: Int64)?
         if earlier == nil {
+            carried = try await payment(carriedTo: id, content)
             facts.providerClaimsThatDay = insurance.accountBook.countClaim(
-                of: Hex.encode(provider), on: content.lines[0].day)
+                of: Hex.encode(provider), on: content.firstDay)
         }
         let name =
             policy.map { "\($0.id)" } ?? Account.name(of: file.submission.insured, at: provider)
         let draft = DecisionDraft(
             id: id, file: file, earlier: earlier, content: content, policy: policy, plan: plan,
             facts: facts, review: review,
-            officer: try officer ?? parties.responsibleOfficer(policy?.entry.officer ?? Data()))
+            officer: try officer ?? parties.responsibleOfficer(policy?.entry.officer ?? Data()),
+            carried: carried)
         return try await onAccount(name) { try await record(draft, $0) }
     }
 
-    /// Confirms the last decision as it was, whatever has changed on the policy since.
-    func uphold(
-        _ id: Identifier, _ file: ClaimFile, _ earlier: ClaimOutcome, _ note: String,
+    /// What was paid on the claim that a correction replaces, if it can count towards this one.
+    private func payment(carriedTo id: Identifier, _ content: ClaimContent) async throws
+        -> (from: Identifier, amount: Int64)?
+    {
+        guard let replaced = try state.overlay.claim(correctedBy: id),
+            let entry = try state.overlay.insurance(replaced),
+            let file = try await self.file(replaced, entry)
+        else { return nil }
+        let outcome: ClaimOutcome = try file.outcome.decoded()
+        guard outcome.events.paid > 0, outcome.adjudication.currency == content.currency,
+            outcome.adjudication.use == content.use
+        else { return nil }
+        return (replaced, outcome.events.paid)
+    }
+
+    /// Adds an event to a claim, and keeps its adjudication and its tokens. A `decided` event
+    /// upholds the last decision, whatever has changed on the policy since. The caller must hold
+    /// the claim's lock.
+    ///
+    /// - Parameter status: `nil` for the adjudication's.
+    func append(
+        _ event: ClaimEvent, to id: Identifier, _ file: ClaimFile, status: WireInsuranceStatus?,
         by officer: Caller
     ) async throws {
-        var outcome = earlier
-        outcome.officer = "\(officer.person)"
-        outcome.adjudication.add(note: note)
-        outcome.events.append(
-            ClaimEvent(kind: .decided, atMs: clock(), text: note.isEmpty ? nil : note))
+        var outcome: ClaimOutcome = try file.outcome.decoded()
+        outcome.events.append(event)
+        if event.kind == .decided {
+            outcome.officer = "\(officer.person)"
+            outcome.adjudication.add(note: event.text ?? "")
+        }
         _ = try await onAccount(file.usage.account) { account in
             let entry = try await ledger.entry(id)
-            guard entry.isOpen else { throw Self.conflict(entry, "it awaits no decision") }
+            guard event.kind != .decided || entry.isOpen,
+                (entry.status == .cancelled) == (status == .cancelled)
+            else { throw Self.conflict(entry, "it awaits no decision") }
             return try await commit(
-                outcome, in: file, of: (id, entry), holding: entry.services, account, by: officer)
+                outcome, as: status, in: file, of: (id, entry),
+                holding: status == .cancelled ? [] : entry.services, account, by: officer)
         }
     }
 
@@ -176,51 +202,53 @@ struct ClaimDecider: InsurancePart {
     /// One attempt; `nil` if what it was based on has changed.
     private func record(_ draft: DecisionDraft, _ account: Account) async throws -> ClaimReport? {
         let id = draft.id
-        let key = try store.key
         let entry = try await ledger.entry(draft.id)
         guard draft.review == nil ? entry.status == .submitted : entry.isOpen else {
             if draft.review == nil { return try await report(id, entry) }
             throw Self.conflict(entry, "it awaits no decision")
         }
         var facts = draft.facts
-        account.inform(&facts, besides: id, days: draft.content.lines.map(\.day))
-        var tokens: [Int: [Digest]] = [:]
-        for line in draft.content.lines where draft.content.use == .claim {
-            guard let identity = line.identity else { continue }
-            let own = key.token("insured-service", account.name, identity)
-            tokens[line.sequence] = try freeTokens(of: line, own: own, draft)
-            if tokens[line.sequence] == nil { facts.duplicates.insert(line.sequence) }
-        }
-        let result = draft.plan.adjudicate(draft.content, facts, review: draft.review)
-        let paid = draft.earlier?.events.paid ?? 0
-        guard result.benefit >= paid || entry.status == .disputed || entry.wasDisputed else {
+        account.inform(&facts, besides: id, replaced: draft.carried?.from)
+        let tokens = try freeTokens(draft, on: account, noting: &facts)
+        var result = draft.plan.adjudicate(draft.content, facts, review: draft.review)
+        if try !ClaimsContract.reverses(state.overlay) { result = result.withFormerReasons }
+        let paid = min(draft.earlier?.events.paid ?? 0, draft.earlier?.adjudication.benefit ?? 0)
+        guard result.benefit >= paid || entry.status != .appealed || entry.wasDisputed else {
             throw NodeError(
                 .conflict, "\(result.money(paid)) was paid, and an appeal cannot lower the benefit",
                 hint: "decide without amounts to uphold the earlier decision")
         }
         var file = draft.file
-        file.usage = draft.usage(result, account: account.name)
+        file.usage = Account.Usage(account: account.name)
         // A pending secondary claim leaves the primary token free for a primary claim.
         let count = result.status == .pending ? 2 : Int.max
-        let services = result.lines.filter(\.isAccepted)
-            .flatMap { tokens[$0.sequence]?.prefix(count) ?? [] }.map { $0.bytes.field }
+        var services = [Data]()
+        for (line, outcome) in zip(draft.content.lines, result.lines) {
+            for (part, isAccepted) in line.parts(in: outcome) where isAccepted {
+                let free: [Digest] = part.identity.flatMap { tokens[$0] } ?? []
+                services += free.prefix(count).map { $0.bytes.field }
+            }
+        }
         return try await commit(
-            draft.outcome(result, atMs: clock()), in: file, of: (id, entry), holding: services,
-            account, by: draft.officer)
+            draft.outcome(result, atMs: clock()), as: nil, in: file, of: (id, entry),
+            holding: services, account, by: draft.officer)
     }
 
     /// Writes a decision to the file and to the ledger; `nil` if another came first.
     private func commit(
-        _ outcome: ClaimOutcome, in file: ClaimFile, of claim: (Identifier, WireInsuranceEntry),
-        holding services: [Data], _ account: Account, by officer: Caller
+        _ outcome: ClaimOutcome, as status: WireInsuranceStatus?, in file: ClaimFile,
+        of claim: (Identifier, WireInsuranceEntry), holding services: [Data], _ account: Account,
+        by officer: Caller
     ) async throws -> ClaimReport? {
         let (id, entry) = claim
         let result = outcome.adjudication
         var file = file
         file.outcome = try JSONEncoder().encode(outcome)
         var decision = WireInsuranceDecision()
-        decision.status = WireInsuranceStatus(result.status)
-        decision.isPayable = result.use == .claim && result.benefit > outcome.events.paid
+        decision.status = status ?? WireInsuranceStatus(result.status)
+        let isApproval = decision.status == .approved || decision.status == .partial
+        decision.isPayable =
+            isApproval && result.use == .claim && result.benefit > outcome.events.paid
         guard !decision.isPayable || entry.payment != .sent else {
             throw Self.conflict(entry, "the provider must confirm the last payment first")
         }
@@ -228,6 +256,8 @@ struct ClaimDecider: InsurancePart {
         decision.services = services
         let next = try nextVersion(of: file, id, entry, by: officer)
         decision.file = next.named
+        var changed = account
+        try changed.read(id, from: file, version: decision.file.version)
         if let refusal = try await ledger.attempt(
             .decide(decision), on: id, for: officer.person, writing: next.records)
         {
@@ -236,27 +266,48 @@ struct ClaimDecider: InsurancePart {
             }
             return nil
         }
-        var account = account
-        account.claims[id] = (decision.file.version, file.usage)
-        insurance.accountBook.remember(account)
+        insurance.accountBook.remember(changed)
         return ClaimReport(revision: entry.revision + 1, outcome: file.outcome)
     }
 
-    /// The tokens that a line takes if it is accepted; `nil` for a duplicate.
+    /// By identity, the tokens that each day of a claim takes if it is accepted. The days that
+    /// other claims hold, and the lines that lack tokens, are noted in `facts`.
+    private func freeTokens(
+        _ draft: DecisionDraft, on account: Account, noting facts: inout ClaimFacts
+    ) throws -> [String: [Digest]] {
+        let key = try store.key
+        let all = draft.file.submission.dayTokens
+        var tokens: [String: [Digest]] = [:]
+        for line in draft.content.lines where draft.content.use == .claim && line.identity != nil {
+            guard let sent = all[line.sequence] else {
+                throw NodeError(.badRequest, "line \(line.sequence) has no service token")
+            }
+            if sent.count < line.identities.count { facts.unchecked.insert(line.sequence) }
+            for (offset, identity) in line.identities.enumerated() {
+                let own = key.token("insured-service", account.name, identity)
+                tokens[identity] = try freeTokens(
+                    own: own, sent: sent.dropFirst(offset).first, draft)
+                if tokens[identity] == nil { facts.duplicates.insert(identity) }
+            }
+        }
+        return tokens
+    }
+
+    /// The tokens that one day takes; `nil` for a duplicate.
     ///
     /// A secondary claim also takes the primary token if that is free, so that nobody pays the
     /// whole service after it.
-    private func freeTokens(of line: ClaimLine, own: Digest, _ draft: DecisionDraft) throws
-        -> [Digest]?
+    private func freeTokens(own: Digest, sent: ClaimSubmission.Tokens?, _ draft: DecisionDraft)
+        throws -> [Digest]?
     {
-        guard let sent = draft.file.submission.tokens[line.sequence],
-            let primary = Digest(hex: sent.primary), let secondary = Digest(hex: sent.secondary)
-        else { throw NodeError(.badRequest, "line \(line.sequence) has no service token") }
         let overlay = state.overlay
         func isFree(_ token: Digest) throws -> Bool {
             try overlay.claim(holding: token) ?? draft.id == draft.id
         }
         guard try isFree(own) else { return nil }
+        guard let sent else { return [own] }
+        guard let primary = Digest(hex: sent.primary), let secondary = Digest(hex: sent.secondary)
+        else { throw NodeError(.badRequest, "a service token is malformed") }
         if draft.content.isSecondary {
             guard try isFree(secondary) else { return nil }
             return [own, secondary] + (try isFree(primary) ? [primary] : [])
@@ -297,44 +348,6 @@ struct ClaimDecider: InsurancePart {
             default: nil
             }
         return conflict(entry, "nothing is due", hint: hint)
-    }
-}
-
-/// All of a decision that does not depend on other claims.
-private struct DecisionDraft {
-    let id: Identifier
-    let file: ClaimFile
-    let earlier: ClaimOutcome?
-    let content: ClaimContent
-    let policy: Policy?
-    let plan: InsurancePlan
-    let facts: ClaimFacts
-    let review: OfficerReview?
-    let officer: Caller
-
-    func outcome(_ result: Adjudication, atMs nowMs: UInt64) -> ClaimOutcome {
-        let event = ClaimEvent(
-            kind: review == nil ? .adjudicated : .decided, atMs: nowMs,
-            text: review?.note.isEmpty == false ? review?.note : nil)
-        return ClaimOutcome(
-            salt: earlier?.salt ?? InsuranceService.salt(),
-            patientName: file.submission.insured.name,
-            policy: policy.map { "\($0.id)" }, planName: plan.name, officer: "\(officer.person)",
-            adjudication: result, events: (earlier?.events ?? []) + [event])
-    }
-
-    /// Each authorised line serves one line of a claim.
-    func usage(_ result: Adjudication, account: String) -> Account.Usage {
-        var usage = Account.Usage(account: account, benefits: result.usage)
-        for line in result.lines where line.isAccepted {
-            if result.use == .claim {
-                usage.services[line.day, default: []].append(line.code)
-                if let code = line.authorisation { usage.authorisations[code, default: 0] -= 1 }
-            } else if result.use == .preauthorization, result.status != .pending {
-                usage.authorisations[line.code, default: 0] += 1
-            }
-        }
-        return usage
     }
 }
 

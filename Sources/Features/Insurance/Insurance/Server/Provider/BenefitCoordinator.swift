@@ -6,41 +6,55 @@ import InsuranceContract
 struct BenefitCoordinator: InsurancePart {
     let insurance: InsuranceService
 
-    /// By line: the claim that holds the service's other token.
+    /// A claim that holds the other token of one day of a line.
+    private struct Counterpart {
+        let line: ClaimLine
+        let identity: String
+        let id: Identifier
+        let entry: WireInsuranceEntry
+    }
+
     private func counterparts(
-        of id: Identifier, _ content: ClaimContent, _ tokens: [Int: ClaimSubmission.Tokens]
-    ) throws -> [Int: (id: Identifier, entry: WireInsuranceEntry)] {
+        of id: Identifier, _ content: ClaimContent, _ tokens: [Int: [ClaimSubmission.Tokens]]
+    ) throws -> [Counterpart] {
         let overlay = state.overlay
-        return try tokens.compactMapValues { pair in
-            guard let token = Digest(hex: content.isSecondary ? pair.primary : pair.secondary),
-                let holder = try overlay.claim(holding: token), holder != id
-            else { return nil }
-            return try overlay.insurance(holder).map { (holder, $0) }
+        var found = [Counterpart]()
+        for line in content.lines {
+            for (identity, pair) in zip(line.identities, tokens[line.sequence] ?? []) {
+                guard let token = Digest(hex: content.isSecondary ? pair.primary : pair.secondary),
+                    let holder = try overlay.claim(holding: token), holder != id,
+                    let entry = try overlay.insurance(holder)
+                else { continue }
+                found.append(Counterpart(line: line, identity: identity, id: holder, entry: entry))
+            }
         }
+        return found
     }
 
     /// At the provider: what another insurer has granted, by line. It is `nil` if no line is in
     /// another claim, or if the primary insurer has yet to decide.
     func grants(
-        beside id: Identifier, _ content: ClaimContent, _ tokens: [Int: ClaimSubmission.Tokens]
+        beside id: Identifier, _ content: ClaimContent, _ tokens: [Int: [ClaimSubmission.Tokens]]
     ) async throws -> [Int: Int64]? {
         let others = try counterparts(of: id, content, tokens)
-        guard !others.isEmpty, !(content.isSecondary && others.values.contains { $0.entry.isOpen })
+        guard !others.isEmpty, !(content.isSecondary && others.contains { $0.entry.isOpen })
         else { return nil }
         var known: [Identifier: [String: Int64]] = [:]
         var paid: [Int: Int64] = [:]
-        for line in content.lines {
-            guard let (other, entry) = others[line.sequence], let identity = line.identity else {
-                continue
+        for other in others {
+            if known[other.id] == nil {
+                known[other.id] = try await benefits(of: other.id, other.entry)
             }
-            if known[other] == nil { known[other] = try await benefits(of: other, entry) }
+            let line = other.line
             // If the other insurer's grant is no longer readable, assume it paid in full.
-            paid[line.sequence] = known[other]?[identity] ?? line.billed
+            let benefit = known[other.id]?[other.identity] ?? line.billed
+            paid[line.sequence] = min(line.billed, paid[line.sequence, default: 0] + benefit)
         }
         return paid
     }
 
-    /// What an insurer has granted for each service of a claim.
+    /// What an insurer has granted for each service of a claim. The accepted days of a daily line
+    /// share its benefit.
     private func benefits(of id: Identifier, _ entry: WireInsuranceEntry) async throws
         -> [String: Int64]
     {
@@ -52,10 +66,18 @@ struct BenefitCoordinator: InsurancePart {
             parsing: try await insurance.submitter.submitted(entry).content
         ).root
         let result = outcome.adjudication
-        let pairs = zip(try ClaimContent(claim).lines, result.lines).compactMap { line, decided in
-            line.identity.map { ($0, result.status == .pending ? 0 : decided.benefit) }
+        var benefits: [String: Int64] = [:]
+        for (line, decided) in zip(try ClaimContent(claim).lines, result.lines) {
+            let parts = line.parts(in: decided)
+            let shares = Money.allocate(
+                result.status == .pending ? 0 : decided.benefit,
+                by: parts.map { $0.isAccepted ? $0.line.billed : 0 })
+            for (part, share) in zip(parts, shares) {
+                guard let identity = part.line.identity else { continue }
+                benefits[identity] = max(share, benefits[identity] ?? 0)
+            }
         }
-        return Dictionary(pairs, uniquingKeysWith: max)
+        return benefits
     }
 
     /// At the provider: answers a claim's insurer with what the other insurer has granted by now.
@@ -79,9 +101,9 @@ struct BenefitCoordinator: InsurancePart {
     func currentGrants(_ id: Identifier, _ content: ClaimContent, _ sent: ClaimSubmission)
         async throws -> [Int: Int64]?
     {
-        let others = try counterparts(of: id, content, sent.tokens)
+        let others = try counterparts(of: id, content, sent.dayTokens)
         guard !others.isEmpty else { return nil }
-        if !(content.isSecondary && others.values.contains { $0.entry.isOpen }) {
+        if !(content.isSecondary && others.contains { $0.entry.isOpen }) {
             let answer: InsuranceCall.Grants = try await insurance.calls.ask(
                 ledger.entry(id).member, .grants, "\(id)")
             if let paid = answer.paidByOthers { return paid }

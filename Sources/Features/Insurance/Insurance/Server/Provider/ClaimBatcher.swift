@@ -39,7 +39,8 @@ struct Outbox: Sendable {
     }
 
     private static func size(_ submission: ClaimSubmission) -> Int {
-        let lines = submission.tokens.count + (submission.evidence?.cited.count ?? 0)
+        let days = submission.dayTokens.values.map(\.count).reduce(0, +)
+        let lines = days + (submission.evidence?.cited.count ?? 0)
         return ([submission.claim] + submission.cited).reduce(lines * lineBytes) {
             $0 + $1.content.count + lineBytes
         }

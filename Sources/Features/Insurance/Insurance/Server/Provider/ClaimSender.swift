@@ -33,7 +33,10 @@ struct ClaimSender: InsurancePart {
             let submission = ClaimSubmission(
                 id: "\(id)", claim: try opening(stored.row, try await open(stored.row)).billed,
                 cited: try await directory(citedBy: claim, reader), insured: insured,
-                tokens: tokens,
+                tokens: tokens.compactMapValues(\.first),
+                laterTokens: tokens.filter { $0.value.count > 1 }.mapValues {
+                    Array($0.dropFirst())
+                },
                 paidByOthers: try await insurance.coordinator.grants(
                     beside: id, content, tokens),
                 evidence: try await insurance.discloser.disclose(selection, for: entry))
@@ -91,10 +94,10 @@ struct ClaimSender: InsurancePart {
             .first { try ledger.find($0, isPolicy: true) != nil }
     }
 
-    /// Whom a claim is for, the tokens of its services by line, and what it bills.
+    /// Whom a claim is for, the tokens of its services by line and day, and what it bills.
     func billing(_ stored: StoredVersion, _ entry: WireInsuranceEntry, _ reader: RecordReader)
         async throws
-        -> (insured: Insured, tokens: [Int: ClaimSubmission.Tokens], content: ClaimContent)
+        -> (insured: Insured, tokens: [Int: [ClaimSubmission.Tokens]], content: ClaimContent)
     {
         let claim = try JSONDocument(parsing: stored.content).root
         var intake = ClaimIntake(reader)
@@ -112,12 +115,13 @@ struct ClaimSender: InsurancePart {
         insured.pseudonym = try pseudonym(name, at: entry.insurer)
         let key = try store.key
         let content = try ClaimContent(claim)
-        var tokens: [Int: ClaimSubmission.Tokens] = [:]
-        for line in content.lines where content.use == .claim {
-            guard let identity = line.identity else { continue }
-            tokens[line.sequence] = .init(
-                primary: "\(key.token("service", name, identity))",
-                secondary: "\(key.token("secondary", name, identity))")
+        var tokens: [Int: [ClaimSubmission.Tokens]] = [:]
+        for line in content.lines where content.use == .claim && line.identity != nil {
+            tokens[line.sequence] = line.identities.map { identity in
+                ClaimSubmission.Tokens(
+                    primary: "\(key.token("service", name, identity))",
+                    secondary: "\(key.token("secondary", name, identity))")
+            }
         }
         return (insured, tokens, content)
     }

@@ -1,0 +1,93 @@
+/// What a line takes from one line of an authorisation.
+package struct Draw: Sendable, Equatable, Codable {
+    /// The id of the request that was granted.
+    package let authorisation: String
+    /// The sequence of the request's line.
+    package let line: Int
+    /// Thousandths of a unit.
+    package let thousandths: Int64
+    /// Of the allowed amount, in minor units.
+    package internal(set) var amount: Int64
+}
+
+/// What is left of a policy's authorisations.
+struct Authorisations {
+    /// An authorised line.
+    struct Grant: Sendable {
+        let id: String
+        let line: Int
+        let code: String
+        /// The days on which it is valid, where the request states them.
+        let firstDay, lastDay: String?
+        var thousandths: Int64
+        /// `Int64.max` for a line without a price.
+        var amount: Int64
+
+        fileprivate var isLeft: Bool { thousandths > 0 && amount > 0 }
+
+        fileprivate mutating func reduce(thousandths units: Int64, amount used: Int64) {
+            thousandths = max(0, thousandths - units)
+            amount = max(0, amount - used)
+        }
+    }
+
+    /// A use that a release up to 0.8.0 recorded, which names only the authorised code.
+    struct UnnamedDraw: Sendable {
+        let code: String
+        let thousandths, amount: Int64
+    }
+
+    /// Oldest first.
+    private var grants: [Grant]
+
+    init(_ facts: ClaimFacts) {
+        grants = facts.grants
+        take(facts.draws)
+        for draw in facts.unnamedDraws {
+            guard let index = grants.firstIndex(where: { $0.code == draw.code && $0.isLeft }) else {
+                continue
+            }
+            grants[index].reduce(thousandths: draw.thousandths, amount: draw.amount)
+        }
+    }
+
+    func knows(_ id: String) -> Bool { grants.contains { $0.id == id } }
+
+    /// The code under which a line's service was authorised.
+    func code(of draw: Draw) -> String? { index(of: draw).map { grants[$0].code } }
+
+    /// As much of a line's units and allowed amount as is still authorised: by those that the claim
+    /// names for this service, else by the oldest.
+    func draws(for line: ClaimLine, allowed: Int64, named: [String]) -> [Draw] {
+        let matching = grants.filter { grant in line.codes.contains { $0.code == grant.code } }
+        let chosen = matching.filter { named.contains($0.id) }
+        var units = max(1, line.thousandths)
+        var rest = allowed
+        var draws = [Draw]()
+        for grant in chosen.isEmpty ? matching : chosen where grant.isLeft && units > 0 {
+            guard line.day >= (grant.firstDay ?? line.day),
+                line.lastDay <= (grant.lastDay ?? line.lastDay)
+            else { continue }
+            let taken = min(units, grant.thousandths)
+            let price = Int64(Int128(rest) * Int128(taken) / Int128(units))
+            draws.append(
+                Draw(
+                    authorisation: grant.id, line: grant.line, thousandths: taken,
+                    amount: min(price, grant.amount)))
+            units -= taken
+            rest -= price
+        }
+        return draws
+    }
+
+    mutating func take(_ draws: [Draw]) {
+        for draw in draws {
+            guard let index = index(of: draw) else { continue }
+            grants[index].reduce(thousandths: draw.thousandths, amount: draw.amount)
+        }
+    }
+
+    private func index(of draw: Draw) -> Int? {
+        grants.firstIndex { $0.id == draw.authorisation && $0.line == draw.line }
+    }
+}
