@@ -221,7 +221,9 @@ struct ClaimFile: Codable, Sendable {
         get throws {
             let last: ClaimOutcome = try outcome.decoded()
             let currency = last.adjudication.currency
-            return (try ClaimContent(submission.claim.content.json, defaultCurrency: currency), last)
+            return (
+                try ClaimContent(submission.claim.content.json, defaultCurrency: currency), last
+            )
         }
     }
 }

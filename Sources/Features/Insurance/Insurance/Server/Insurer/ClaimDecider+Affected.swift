@@ -1,5 +1,4 @@
 import CairnKit
-import FoundationEssentials
 import InsuranceContract
 
 extension ClaimDecider {
@@ -15,7 +14,9 @@ extension ClaimDecider {
         guard result.use == .claim || result.status != .pending else { return [] }
         let account = try await insurance.accountBook.account(former.usage.account)
         let old = AccountEntry(id: "\(id)", content, result)
-        var after = account.claims.compactMapValues { $0.isCancelled ? nil : $0.entry }
+        var after: [Identifier: AccountEntry] = account.claims.compactMapValues {
+            $0.isCancelled ? nil : $0.entry
+        }
         var before = after
         before[id] = old
         let new = after[id]
@@ -35,8 +36,8 @@ extension ClaimDecider {
             guard stored.status != .pending else { continue }
             func recalculated(_ entries: [Identifier: AccountEntry]) -> Adjudication {
                 var facts = ClaimFacts(keeping: stored, of: bill)
-                for part in order.compactMap({ $0 == other ? nil : entries[$0] }) {
-                    facts.addAmounts(of: part)
+                for claim in order where claim != other {
+                    if let part = entries[claim] { facts.addAmounts(of: part) }
                 }
                 return plan.adjudicate(bill, facts, review: file.review ?? OfficerReview())
             }

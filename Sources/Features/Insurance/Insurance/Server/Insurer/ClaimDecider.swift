@@ -213,7 +213,10 @@ struct ClaimDecider: InsurancePart {
         var result = draft.plan.adjudicate(draft.content, facts, review: draft.review)
         if try !ClaimsContract.reverses(state.overlay) { result = result.withFormerReasons }
         let paid = min(draft.earlier?.events.paid ?? 0, draft.earlier?.adjudication.benefit ?? 0)
-        guard result.benefit >= paid || entry.status != .appealed || entry.wasDisputed else {
+        let isOnlyAppealed =
+            entry.status == .appealed && !entry.wasDisputed
+            && draft.earlier?.events.isReopened != true
+        guard result.benefit >= paid || !isOnlyAppealed else {
             throw NodeError(
                 .conflict, "\(result.money(paid)) was paid, and an appeal cannot lower the benefit",
                 hint: "decide without amounts to uphold the earlier decision")
