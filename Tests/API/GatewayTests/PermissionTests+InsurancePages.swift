@@ -16,6 +16,7 @@ extension PermissionTests {
         ("/billing/{id}/policy", "cDP"), ("/billing/{id}/eligibility", "cDP"),
         ("/billing/{id}/authorisation", "cDP"), ("/bill-visit/{id}", "cDP"),
         ("/bill-dispense/{id}", "cDP"), ("/find-claims", "I"), ("/payment-run", "I"),
-        ("/claims/{id}/ask", "I"), ("/claims/{id}/answer", "cDP"),
+        ("/claims/{id}/ask", "I"), ("/claims/{id}/answer", "cDP"), ("/claims/{id}/reopen", "I"),
+        ("/claims/{id}/refund", "I"),
     ]
 }

@@ -292,6 +292,8 @@ extension PermissionTests {
         ("GET /api/v1/claims/{id}", "pcIG"),
         ("POST /api/v1/claims/{id}/decision", "I"),
         ("POST /api/v1/claims/{id}/payment", "I"),
+        ("POST /api/v1/claims/{id}/reopening", "I"),
+        ("POST /api/v1/claims/{id}/refund", "I"),
         ("POST /api/v1/claims/{id}/confirmation", "pc"),
         ("POST /api/v1/claims/{id}/cancellation", "pc"),
         ("POST /api/v1/claims/{id}/appeal", "G"),

@@ -63,7 +63,7 @@ extension Question {
         "submitClaim", "checkEligibility", "listClaims", "readClaim", "decideClaim", "payClaim",
         "confirmClaimPayment", "cancelClaim", "appealClaim", "disputeClaim", "proveClaim",
         "listInsurers", "listInsurancePlans", "saveInsurancePlan", "listPolicies", "requestPolicy",
-        "readPolicy", "issuePolicy", "endPolicy",
+        "readPolicy", "issuePolicy", "endPolicy", "reopenClaim", "refundClaim",
         // They take another member: PortalTests.
         "relayConsent", "accessRequest", "declineAccessRequest",
         // For doctors, or about visits and plans, of which the family has none: see CareTests.
@@ -80,7 +80,8 @@ extension Question {
         "disputeClaimFormSubmit", "insurancePage", "plansPage", "insurancePlanForm",
         "insurancePlanFormSubmit", "findClaimsForm", "findClaimsFormSubmit", "paymentRunForm",
         "paymentRunFormSubmit", "claimQuestionForm", "claimQuestionFormSubmit", "claimAnswerForm",
-        "claimAnswerFormSubmit",
+        "claimAnswerFormSubmit", "reopenClaimForm", "reopenClaimFormSubmit", "refundClaimForm",
+        "refundClaimFormSubmit",
         "policiesPage", "policyPage", "issuePolicyButton", "signPolicyButton", "endPolicyForm",
         "endPolicyFormSubmit", "billingPage", "requestPolicyForm", "requestPolicyFormSubmit",
         "eligibilityForm", "eligibilityFormSubmit", "authorisationForm", "authorisationFormSubmit",

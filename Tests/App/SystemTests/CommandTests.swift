@@ -86,7 +86,7 @@ struct CommandTests {
         ["prescription", "worklist"], ["prescription", "stock"], ["prescription", "count"],
         ["claim"], ["claim", "submit"], ["claim", "list"], ["claim", "show"], ["claim", "decide"],
         ["claim", "pay"], ["claim", "confirm"], ["claim", "cancel"], ["claim", "appeal"],
-        ["claim", "dispute"], ["claim", "proof"],
+        ["claim", "dispute"], ["claim", "proof"], ["claim", "reopen"], ["claim", "refund"],
         ["policy"], ["policy", "request"], ["policy", "issue"], ["policy", "sign"],
         ["policy", "end"], ["policy", "list"], ["policy", "show"], ["policy", "check"],
         ["policy", "plans"], ["policy", "add-plan"], ["policy", "insurers"],

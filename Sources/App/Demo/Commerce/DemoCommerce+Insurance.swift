@@ -13,6 +13,8 @@ private struct DemoClaim: Sendable {
     let services: [Service]
     /// Without a cited Encounter, the rules leave the claim to an officer.
     var citesVisit = true
+    /// The Encounter of another claim, which this one bills again.
+    var earlierVisit: String?
 
     static let consultation: Service = ("11429006", "Consultation", 140)
     static let paid = DemoClaim(
@@ -21,7 +23,15 @@ private struct DemoClaim: Sendable {
     /// The paid services again, sent to the other insurer.
     static let duplicate = DemoClaim(
         id: "demo-billed-twice", officer: .secondInsurerOfficer, daysAgo: paid.daysAgo,
-        services: paid.services)
+        services: paid.services, earlierVisit: paid.id)
+
+    /// Paid at ten times its price, and then corrected, so that the hospital owes a refund.
+    static let mistyped = DemoClaim(
+        id: "demo-physiotherapy", officer: .insurerOfficer, daysAgo: 34,
+        services: [("91251008", "Physiotherapy", 600)])
+    static let corrected = DemoClaim(
+        id: "demo-correction", officer: mistyped.officer, daysAgo: mistyped.daysAgo,
+        services: [("91251008", "Physiotherapy", 60)], earlierVisit: mistyped.id)
 
     /// In this order: approved, pending, denied, and pending for want of a policy.
     static let others = [
@@ -72,16 +82,24 @@ extension DemoCommerce {
             _ = try await requestPolicy(
                 for: Self.gregor, "essential", .secondInsurer, since: day(-30))
         }
-        try await concurrently([DemoClaim.paid] + DemoClaim.others) { claim in
+        let paid = [DemoClaim.paid, DemoClaim.mistyped]
+        try await concurrently(paid + DemoClaim.others) { claim in
             try await layout.step(claim.id) {
                 let id = try await submit(claim)
-                if claim.id == DemoClaim.paid.id { try await settle(id, by: claim.officer) }
+                if paid.contains(where: { $0.id == claim.id }) {
+                    try await settle(id, by: claim.officer)
+                }
                 if !claim.citesVisit { try await question(id, by: claim.officer) }
             }
         }
         try await layout.step(DemoClaim.duplicate.id) {
             try await catchUp(.secondInsurer, with: .hospital)
             _ = try await submit(.duplicate)
+        }
+        try await layout.step(DemoClaim.corrected.id) {
+            // Its idempotency key makes the repeated submission return the first one's id.
+            let prior = try await submit(.mistyped)
+            _ = try await submit(.corrected, replacing: prior)
         }
     }
 
@@ -111,11 +129,11 @@ extension DemoCommerce {
     }
 
     /// Records the visit, and returns the claim's id once the insurer has answered.
-    private func submit(_ claim: DemoClaim) async throws -> String {
+    private func submit(_ claim: DemoClaim, replacing prior: String? = nil) async throws -> String {
         let doctor = try layout.client(try .named("doctor"))
         let date = day(-claim.daysAgo)
         let patient = JSONObject.reference(claim.patient)
-        let visit = claim.id == DemoClaim.duplicate.id ? DemoClaim.paid.id : claim.id
+        let visit = claim.earlierVisit ?? claim.id
         if visit == claim.id, claim.citesVisit {
             let encounter = JSONObject([
                 "status": "finished",
@@ -139,6 +157,7 @@ extension DemoCommerce {
         }
         let insurer = JSONObject(["display": claim.officer.member.name])
         let coverage = try await coverage(of: claim, at: doctor) ?? insurer
+        let related = prior.map { [JSONObject(["claim": JSONObject.reference("Claim/\($0)")])] }
         let resource = JSONObject([
             "resourceType": "Claim", "status": "active",
             "type": Self.concept(Self.terminology + "claim-type", "professional"), "use": "claim",
@@ -146,6 +165,7 @@ extension DemoCommerce {
             "provider": JSONObject(["display": DemoMember.hospital.name]),
             "priority": Self.concept(Self.terminology + "processpriority", "normal"),
             "insurance": [JSONObject(["sequence": 1, "focal": true, "coverage": coverage])],
+            "related": related,
             "item": items, "total": money(claim.services.map(\.dollars).reduce(0, +)),
         ])
         let response = try await doctor.send(

@@ -39,7 +39,7 @@ private struct Console {
         #expect(broken.status == 422 && broken.shows("unknown key"))
         try await submit(officer, "/new-plan", ["plan": Self.plan])
         try await officer.sees("/plans", "The patient pays the first 50.00 EUR")
-        policy = try await submit(clerk, "/billing/41/policy", ["plan": "\(insurer) gold"])
+        policy = try await submit(clerk, "/billing/41/policy", ["plan": "\(insurer) gold", "start": "2025-01-01"])
         try await officer.sees("/home", "Policies to issue", "Ada Quill")
         try await officer.save(policy + "/issue")
         try await network.agree()
@@ -144,8 +144,64 @@ extension TestPerson {
             for path in [claim, claim + "/appeal", console.policy] {
                 #expect(try await stranger.get(path).status == 404)
             }
+            try await correctAPaidStay(console)
+            try await drawOnAnAuthorisation(console)
             try await console.submit(patient, console.policy + "/end", [:])
             try await officer.sees("/policies", "Ended")
+        }
+    }
+
+    /// In a year of its own, so that the other claims use none of its deductible.
+    private func correctAPaidStay(_ console: Console) async throws {
+        let clerk = console.clerk
+        let officer = console.officer
+        try await console.network[0].put(
+            "Encounter", "stay",
+            #","status":"finished","class":{"code":"IMP"},"subject":{"reference":"Patient/41"},"#
+                + #""type":[{"text":"Bed"}],"period":{"start":"2025-03-01","end":"2025-03-03"}"#)
+        let bill = ["insurer": console.insurer, "quantity-1": "3", "amount-1": "900"]
+        var reversed = try await clerk.filled("/bill-visit/stay", bill)
+        reversed["until-1"] = "2025-02-28"
+        #expect(try await clerk.post("/bill-visit/stay", form: reversed).status == 422)
+        let claim = try await console.submit(clerk, "/bill-visit/stay", bill)
+        let period = "from \(FHIRTime.words("2025-03-01")) to \(FHIRTime.words("2025-03-03"))"
+        try await officer.sees(claim, period, "Quantity: 3", "pays 765.00 EUR")
+        let document = try await officer.get("/api/v1" + claim)
+        #expect(document.shows(#""lastDate":"2025-03-03""#, #""quantity":"3""#))
+        try await console.submit(officer, claim + "/pay", ["reference": "T-3"])
+        try await console.submit(clerk, claim + "/confirm", [:])
+        try await clerk.sees(claim + "/cancel", "a refund of 765.00 EUR")
+
+        let correction = try await console.submit(clerk, claim + "/correct", ["amount-1": "90"])
+        try await officer.wait(claim, for: "765.00 EUR moved to the corrected claim")
+        try await officer.sees(correction, period, "a refund of 729.00 EUR")
+        try await console.submit(officer, correction + "/refund", ["reference": "R-1"])
+        #expect(try await officer.get(correction + "/refund").status == 409)
+        try await officer.sees(
+            console.policy, "765.00 EUR carried over", "received a refund of 729.00 EUR",
+            "0.00 EUR left of 50.00 EUR")
+        #expect(try await !clerk.sees(console.policy).contains("carried over"))
+
+        try await console.submit(officer, correction + "/reopen", ["note": "Second look"])
+        try await officer.sees(correction + "/decide", "Reopened for a new decision: Second look")
+        try await console.submit(officer, correction + "/decide", ["decision": "approve"])
+        try await officer.sees(correction, "pays 36.00 EUR")
+    }
+
+    private func drawOnAnAuthorisation(_ console: Console) async throws {
+        let officer = console.officer
+        var scan = [
+            "insurer": console.insurer, "service-1": "Knee scan", "code-1": "MRI",
+            "day-1": "2025-03-02", "until-1": "", "quantity-1": "3", "amount-1": "600",
+        ]
+        let request = try await console.submit(console.doctor, "/billing/41/authorisation", scan)
+        try await officer.sees(request, "Knee scan: The insurer decides")
+        try await console.submit(officer, request + "/decide", ["decision": "approve"])
+        scan["quantity-1"] = "1"
+        scan["amount-1"] = "200"
+        let claim = try await console.submit(console.doctor, "/bill-visit/stay", scan)
+        for path in [request, claim, console.policy] {
+            try await officer.sees(path, "2 left of 3", "400.00 EUR left of 600.00 EUR")
         }
     }
 

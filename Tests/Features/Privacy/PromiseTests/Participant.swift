@@ -130,7 +130,7 @@ struct Participant: Sendable {
             InsuranceFeature.self, stores: ["withdrawn-bills"],
             idleRoutes: [
                 "/claims/{id}/appeal", "/claims/{id}/confirm", "/claims/{id}/pay",
-                "/claims/{id}/secondary",
+                "/claims/{id}/secondary", "/claims/{id}/reopen", "/claims/{id}/refund",
             ]
         ) { try await $0.claim() },
         .init(

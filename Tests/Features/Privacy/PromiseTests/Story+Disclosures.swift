@@ -102,7 +102,7 @@ extension Story {
         let id = try #require(try await post("/fhir/Claim/$submit", claim).at("id"))
         paths += [
             "", "/decide", "/pay", "/confirm", "/cancel", "/correct", "/secondary", "/appeal",
-            "/dispute", "/ask", "/answer",
+            "/dispute", "/ask", "/answer", "/reopen", "/refund",
         ].map { "/claims/\(id)\($0)" }
         paths.append("/api/v1/claims/\(id)/proofs/0")
         return id

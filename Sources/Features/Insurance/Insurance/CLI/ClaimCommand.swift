@@ -7,7 +7,7 @@ struct ClaimCommand: ParsableCommand {
         examples: "submit claim.json", "list --status queue",
         subcommands: [
             Submit.command, List.command, Show.command, Decide.self, Pay.command, Confirm.command,
-            Cancel.command, Appeal.command, Dispute.command, Proof.self,
+            Cancel.command, Reopen.command, Refund.command, Appeal.command, Dispute.command, Proof.self,
         ])
 
     private static func words(_ reasons: [AdjudicationReason]?) -> String? {
@@ -36,10 +36,16 @@ struct ClaimCommand: ParsableCommand {
         ]
         for case (let name, let value?) in facts { lines.append("\(name): \(value)") }
         for line in claim.lines ?? [] {
+            let days = [line.date, line.lastDate].compactMap { $0 }.joined(separator: " to ")
+            let quantity = line.quantity.map { "quantity " + $0 }
+            let service = columns("\(line.sequence)", days, line.code, line.display, quantity)
             lines.append(
-                "line \(columns("\(line.sequence)", line.date, line.code, line.display)): billed "
+                "line \(service): billed "
                     + "\(columns(line.billed)), insurer \(columns(line.benefit)), patient "
                     + columns(line.patientShare, words(line.reasons)))
+            if let dates = line.duplicateDates {
+                lines.append("  already claimed: " + dates.joined(separator: ", "))
+            }
         }
         for (number, record) in zip(1..., claim.cited ?? []) {
             let verdict = record.verified ? "matches the ledger" : "NOT verified"
@@ -59,7 +65,8 @@ struct ClaimCommand: ParsableCommand {
     struct Submit: RouteCommand {
         static let configuration = CommandConfiguration(
             "claim submit", "Submit claims, or requests for prior authorisation, to their insurer.",
-            examples: "claim.json", #"synthea-patient.json --insurer "Meridian Health""#)
+            examples: "claim.json", "corrected.json --corrects 5be1…",
+            #"synthea-patient.json --insurer "Meridian Health""#)
 
         @Argument(help: "A Claim, or a Bundle or Parameters with claims, in JSON or XML.")
         var file: String
@@ -67,6 +74,8 @@ struct ClaimCommand: ParsableCommand {
         var insurer: String?
         @Option(help: "Repeat a key to get the first answers again instead of new claims.")
         var idempotencyKey: String?
+        @Option(help: "The id of the claim, paid or not, that this Claim in JSON replaces.")
+        var corrects: String?
 
         func validate() throws {
             guard idempotencyKey?.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) != false else {
@@ -75,7 +84,8 @@ struct ClaimCommand: ParsableCommand {
         }
 
         func call() throws -> PrintedCall {
-            var request = try InsuranceInput.operation("Claim", file: file, insurer: insurer)
+            var request = try InsuranceInput.operation(
+                "Claim", file: file, insurer: insurer, correcting: corrects)
             request.headers.append(("Idempotency-Key", idempotencyKey ?? InsuranceService.salt()))
             return APICall.untyped(request).printing { answer in
                 let entries = answer.items("entry").compactMap { $0["resource"] }
@@ -189,11 +199,40 @@ struct ClaimCommand: ParsableCommand {
 
     struct Cancel: RouteCommand {
         static let configuration = CommandConfiguration(
-            "claim cancel", "Withdraw a claim that was not paid.", examples: "5be1…")
+            "claim cancel", "Withdraw a claim. What was paid is then to be refunded.",
+            examples: "5be1…")
 
         @Argument(help: "The claim's id.") var id: String
 
         func call() throws -> PrintedCall { try step(InsuranceRoutes.cancel, id, body: NoFields()) }
+    }
+
+    struct Reopen: RouteCommand {
+        static let configuration = CommandConfiguration(
+            "claim reopen", "Return a decided claim to the queue, as an officer.",
+            examples: #"5be1… --note "The tariff was misread""#)
+
+        @Argument(help: "The claim's id.") var id: String
+        @Option(help: "The reason, for the provider and the patient.") var note: String
+
+        func call() throws -> PrintedCall {
+            try step(InsuranceRoutes.reopen, id, body: ReopeningRequest(note: note))
+        }
+    }
+
+    struct Refund: RouteCommand {
+        static let configuration = CommandConfiguration(
+            "claim refund", "Sign, as the insurer, that a provider's refund has arrived.",
+            examples: "5be1… --reference SEPA-20533")
+
+        @Argument(help: "The claim's id.") var id: String
+        @Option(help: "The reference of the bank transfer.") var reference: String?
+        @Option(help: "The amount received; by default all that is owed.") var amount: String?
+
+        func call() throws -> PrintedCall {
+            let body = PaymentRequest(reference: reference, amount: amount)
+            return try step(InsuranceRoutes.refund, id, body: body)
+        }
     }
 
     struct Appeal: RouteCommand {

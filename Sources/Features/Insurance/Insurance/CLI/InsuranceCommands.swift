@@ -16,11 +16,20 @@ enum InsuranceInput {
     }
 
     /// A FHIR resource in JSON or XML from a file, as a request.
-    static func operation(_ type: String, file: String, insurer: String?) throws -> ClientRequest {
-        let bytes = try FileWriting.read(file, bytesMax: GatewayLimits.jsonBodyBytesMax)
+    ///
+    /// - Parameter prior: the id of a claim that the file's Claim replaces.
+    static func operation(
+        _ type: String, file: String, insurer: String?, correcting prior: String? = nil
+    ) throws -> ClientRequest {
+        var bytes = try FileWriting.read(file, bytesMax: GatewayLimits.jsonBodyBytesMax)
         // Skips blanks, and the byte order marks of UTF-8 and UTF-16.
         let isXML = bytes.first { (0x21..<0x80).contains($0) } == UInt8(ascii: "<")
         if !isXML { try requireJSON(bytes, of: file) }
+        if let prior {
+            guard let claim = try? JSONDocument(input: bytes).root, claim.resourceType == "Claim"
+            else { throw ValidationError("--corrects needs a file with one Claim in JSON") }
+            bytes = claim.correcting(try id(prior)).bytes
+        }
         return ClientRequest(
             .post, "/fhir/\(type)/$submit" + RequestTarget.query(["insurer": insurer]),
             headers: [

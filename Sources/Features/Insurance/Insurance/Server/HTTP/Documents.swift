@@ -8,6 +8,10 @@ struct ClaimDocument: Codable, Sendable {
         let code, display, date, billed, allowed, benefit, patientShare, otherPayer,
             writtenOff: String?
         let reasons: [AdjudicationReason]?
+        /// Absent for one day, and for one unit.
+        let lastDate, quantity: String?
+        /// The days that were claimed before, if its other days were not.
+        let duplicateDates: [String]?
     }
 
     struct Event: Codable, Sendable {
@@ -77,13 +81,14 @@ extension ClaimDocument {
     /// The whole document of a claim, with its resources.
     static func bytes(of view: ClaimView) throws -> [UInt8] {
         var document = ClaimDocument(view)
-        document.lines = view.adjudication?.lines.map {
+        document.lines = view.shownLines.nonEmpty?.map {
             Line(
                 sequence: $0.sequence, code: $0.code, display: $0.display, date: $0.day,
                 billed: view.decimal($0.billed), allowed: view.decimal($0.allowed),
                 benefit: view.decimal($0.benefit), patientShare: view.decimal($0.patientShare),
                 otherPayer: view.decimal($0.otherPayer), writtenOff: view.decimal($0.writtenOff),
-                reasons: $0.reasons.nonEmpty)
+                reasons: $0.reasons.nonEmpty, lastDate: $0.lastDay, quantity: $0.quantity,
+                duplicateDates: $0.duplicateDays)
         }
         document.history = view.events.nonEmpty?.map {
             Event(

@@ -90,6 +90,18 @@ extension InsuranceFeature: EndpointProvider {
                 "Signs, as the payer, for the amount that is due.", Routes.pay, problems: problems)
         ) { try await InsuranceHandler($0).pay() },
         Endpoint(
+            Routes.reopen, name: "reopenClaim", permission: officers, traits: [.onRecords],
+            documentation: .json(
+                "Returns a decided claim to the queue, also after payment.", Routes.reopen,
+                problems: problems)
+        ) { try await InsuranceHandler($0).reopen() },
+        Endpoint(
+            Routes.refund, name: "refundClaim", permission: officers, traits: [.onRecords],
+            documentation: .json(
+                "Signs, as the insurer, that a refund has arrived.", Routes.refund,
+                problems: problems)
+        ) { try await InsuranceHandler($0).refund() },
+        Endpoint(
             Routes.confirm, name: "confirmClaimPayment", permission: staff, traits: [.onRecords],
             documentation: .json(
                 "Signs, as the payee, that the payment has arrived.", Routes.confirm,
@@ -98,7 +110,7 @@ extension InsuranceFeature: EndpointProvider {
         Endpoint(
             Routes.cancel, name: "cancelClaim", permission: staff, traits: [.onRecords],
             documentation: .json(
-                "Cancels a claim that was not paid.", Routes.cancel, problems: problems)
+                "Cancels a claim. What was paid is then to be refunded.", Routes.cancel, problems: problems)
         ) { try await InsuranceHandler($0).cancel() },
         Endpoint(
             Routes.appeal, name: "appealClaim", permission: patients, traits: [.onRecords],

@@ -64,6 +64,19 @@ struct InsuranceHandler: RouteHandler {
         }
     }
 
+    func reopen() async throws -> Response {
+        try await step { (body: ReopeningRequest) in
+            try await service.reverser.reopen(reader, id, note: body.note ?? "")
+        }
+    }
+
+    func refund() async throws -> Response {
+        try await step { (body: PaymentRequest) in
+            try await service.reverser.refund(
+                reader, id, reference: body.reference ?? "", amount: body.amount)
+        }
+    }
+
     func confirm() async throws -> Response {
         try await step { (_: NoFields) in try await service.viewer.confirmPayment(reader, id) }
     }

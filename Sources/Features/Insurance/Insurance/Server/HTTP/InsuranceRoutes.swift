@@ -6,6 +6,8 @@ enum InsuranceRoutes {
     static let claim = Route<NoBody, ClaimDocument>(.get, "/api/v1/claims/{id}")
     static let decide = Route<DecisionRequest, ClaimDocument>(.post, claim.pattern + "/decision")
     static let pay = Route<PaymentRequest, ClaimDocument>(.post, claim.pattern + "/payment")
+    static let reopen = Route<ReopeningRequest, ClaimDocument>(.post, claim.pattern + "/reopening")
+    static let refund = Route<PaymentRequest, ClaimDocument>(.post, claim.pattern + "/refund")
     static let confirm = Route<NoFields, ClaimDocument>(.post, claim.pattern + "/confirmation")
     static let cancel = Route<NoFields, ClaimDocument>(.post, claim.pattern + "/cancellation")
     static let appeal = Route<StatementRequest, ClaimDocument>(.post, claim.pattern + "/appeal")
@@ -59,6 +61,8 @@ struct PaymentRequest: Codable, Sendable {
     @Lenient var reference: String?
     @Lenient var amount: String?
 }
+
+struct ReopeningRequest: Codable, Sendable { @Lenient var note: String? }
 
 struct StatementRequest: Codable, Sendable { @Lenient var text: String? }
 

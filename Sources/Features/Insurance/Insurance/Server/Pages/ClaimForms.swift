@@ -7,21 +7,26 @@ extension InsuranceHandler {
         let procedures = try await opened(
             performed("Procedure", [("encounter", id), ("status", "completed")]))
         let day = ServiceDay.first(of: visit["period"]?["start"]?.string) ?? today
-        let common = JSONObject(["encounter": [JSONObject.reference("Encounter/\(id)")]])
-        var items = [
-            JSONObject([
-                "productOrService": visit["type"]?.first ?? JSONObject(["text": "Visit"]),
-                "servicedDate": day,
-            ])
-        ]
-        items += procedures.map { procedure in
-            JSONObject([
-                "productOrService": procedure["code"], "bodySite": procedure["bodySite"]?.first,
-                "servicedDate": ServiceDay.first(of: Reading(resource: procedure).time.start)
-                    ?? day,
-            ])
+        func line(_ service: JSONObject, from start: String?, to end: String?) -> JSONObject {
+            var line = service
+            line.add(
+                contentsOf: .serviced(
+                    from: ServiceDay.first(of: start) ?? day, to: ServiceDay.first(of: end)))
+            line.add("encounter", [JSONObject.reference("Encounter/\(id)")])
+            return line
         }
-        for index in items.indices { items[index].add(contentsOf: common) }
+        let stay = JSONObject([
+            "productOrService": visit["type"]?.first ?? JSONObject(["text": "Visit"])
+        ])
+        var items = [line(stay, from: day, to: visit["period"]?["end"]?.string)]
+        for procedure in procedures {
+            let service = JSONObject([
+                "productOrService": procedure["code"], "bodySite": procedure["bodySite"]?.first,
+            ])
+            let start = Reading(resource: procedure).time.start
+            let end = procedure["performedPeriod"]?["end"]?.string
+            items.append(line(service, from: start, to: end))
+        }
         let type =
             visit["class"]?["code"]?.isString("IMP") == true ? "institutional" : "professional"
         let draft = try draft(type, patient: visit["subject"], JSONObject(["item": items]))
@@ -58,12 +63,7 @@ extension InsuranceHandler {
 
     func correctionForm() async throws -> Response {
         let claim = try await claim(for: .correct, "corrected")
-        let related = JSONObject([
-            "claim": JSONObject.reference("Claim/\(id)"),
-            "relationship": JSONObject.concept(
-                ClaimResources.hl7 + "ex-relatedclaimrelationship", "prior"),
-        ])
-        let draft = try claim.resource.setting(["related": [related]]).parsed()
+        let draft = try claim.resource.correcting(id).parsed()
         return try await claimForm(
             "Correct a claim", claim.path + "/correct", draft, corrected: claim)
     }
@@ -142,6 +142,12 @@ extension InsuranceHandler {
                 html.text(
                     lines.isClaim
                         ? "A line without an amount is left out." : "Amounts are optional.")
+                html.text(" A line's quantity and total are those of all its days.")
+            }
+            if let corrected, corrected.paid > 0 {
+                html.paragraph(
+                    "The \(corrected.money(corrected.paid)) already paid count towards the "
+                        + "correction. Any excess is to be refunded.", style: "alert")
             }
             if patient != nil, corrected == nil, !policies.contains(where: { $0.status == .active })
             {
@@ -188,5 +194,19 @@ extension InsuranceHandler {
             "patient": patient, "insurer": Self.member(values["insurer"]),
             "insurance": isSecondary ? [first, focal] : [focal],
         ])
+    }
+}
+
+extension JSONView {
+    /// This Claim as a new one, which replaces a submitted claim.
+    func correcting(_ id: String) -> JSONObject {
+        let prior = JSONObject([
+            "claim": JSONObject.reference("Claim/\(id)"),
+            "relationship": JSONObject.concept(
+                ClaimResources.hl7 + "ex-relatedclaimrelationship", "prior"),
+        ])
+        var claim = JSONObject(copying: self, without: ["id", "text", "related"])
+        claim.add("related", [prior])
+        return claim
     }
 }

@@ -40,6 +40,9 @@ struct ClaimLineFields {
                 "day-\(number)", "Day", .date,
                 initial: line?.day ?? content?.lines.first?.day ?? today),
             Field(
+                "until-\(number)", "Until", .date,
+                initial: line.flatMap { $0.lastDay > $0.day ? $0.lastDay : nil } ?? ""),
+            Field(
                 "mark-\(number)", "Side or repeat", .select([("-", "None")] + Self.marks),
                 initial: mark?.value ?? "-"),
             Field(
@@ -61,7 +64,7 @@ struct ClaimLineFields {
             let number = row + 1
             let isNamed = values["service-\(number)"] ?? values["code-\(number)"] != nil
             guard values["amount-\(number)"] != nil else {
-                if isNamed, !isClaim { lines.append(item(row, values, net: nil)) }
+                if isNamed, !isClaim { lines.append(try item(row, values, net: nil)) }
                 continue
             }
             guard isNamed else {
@@ -69,7 +72,7 @@ struct ClaimLineFields {
             }
             let net = try values.amount(
                 "amount-\(number)", atMost: Money(minor: Money.minorMax, currency: currency))
-            lines.append(item(row, values, net: Money(minor: net, currency: currency)))
+            lines.append(try item(row, values, net: Money(minor: net, currency: currency)))
             total += net
         }
         guard !lines.isEmpty else {
@@ -83,7 +86,7 @@ struct ClaimLineFields {
         ])
     }
 
-    private func item(_ row: Int, _ values: FormValues, net: Money?) -> JSONObject {
+    private func item(_ row: Int, _ values: FormValues, net: Money?) throws -> JSONObject {
         let number = row + 1
         let fields = fields(row)
         func isEdited(_ name: String) -> Bool {
@@ -105,9 +108,17 @@ struct ClaimLineFields {
             item["productOrService"] = .object(
                 JSONObject(["coding": coding, "text": values["service-\(number)"]]))
         }
-        if isEdited("day"), let day = values["day-\(number)"] {
-            item["servicedDate"] = .string(day)
+        if isEdited("day") || isEdited("until") {
+            guard let day = values["day-\(number)"] else {
+                throw FormError("day-\(number)", "Enter the day of the service.")
+            }
+            let last = values["until-\(number)"] ?? day
+            guard last >= day else {
+                throw FormError("until-\(number)", "This must not be before the first day.")
+            }
+            item["servicedDate"] = nil
             item["servicedPeriod"] = nil
+            item.add(contentsOf: .serviced(from: day, to: last))
         }
         if isEdited("mark") {
             item["modifier"] = Self.marks.first { $0.value == values["mark-\(number)"] }.map {
@@ -122,5 +133,13 @@ struct ClaimLineFields {
             for name in ["unitPrice", "factor", "detail"] { item[name] = nil }
         }
         return item
+    }
+}
+
+extension JSONObject {
+    /// The `servicedDate` of a claim's item, or its `servicedPeriod` if it has a later last day.
+    static func serviced(from day: String, to last: String?) -> Self {
+        guard let last, last > day else { return JSONObject(["servicedDate": day]) }
+        return JSONObject(["servicedPeriod": JSONObject(["start": day, "end": last])])
     }
 }

@@ -152,7 +152,7 @@ extension InsuranceHandler {
             isOfficer && claim.status == .pending ? claim.adjudication?.indicators ?? [] : []
         let parts: [String?] = [
             isStaff ? claim.title : nil, isOfficer || !isStaff ? claim.provider : claim.insurer,
-            content?.lines.first.map { Local.date($0.day) },
+            content?.lines.first.map { ServiceDay.words(from: $0.day, to: $0.lastDay) },
             isStaff ? claim.amountWords : claim.billed.map(Local.number),
             questions.isEmpty ? nil : questions.isUnanswered ? "question sent" : "answer received",
         ]
@@ -196,6 +196,7 @@ extension ClaimView {
     fileprivate var amountWords: String? {
         if isOutdated != true {
             if isPayable { return "\(Local.number(money(due))) due" }
+            if isRefundable { return "\(Local.number(money(-due))) to refund" }
             if [.paid, .settled].contains(status) { return "\(Local.number(money(paid))) paid" }
         }
         let amount = adjudication.flatMap { $0.billed > 0 ? money($0.billed) : nil } ?? billed

@@ -8,6 +8,7 @@ extension InsuranceHandler {
         var buttons: [(action: ClaimAction?, label: String, path: String)] = [
             (.decide, "Decide", "decide"), (.pay, "Pay", "pay"),
             (.confirm, "Confirm payment", "confirm"), (.correct, "Correct", "correct"),
+            (.refund, "Record refund", "refund"), (.reopen, "Reopen", "reopen"),
             (.cancel, "Cancel claim", "cancel"), (.appeal, localized("Appeal"), "appeal"),
             (.dispute, localized("I did not receive this"), "dispute"),
         ]
@@ -15,8 +16,9 @@ extension InsuranceHandler {
         if !isOfficer, isBilling, claim.hasRest, try service.parties.insurers().count > 1 {
             buttons.append((nil, "Bill a second insurer", "secondary"))
         }
-        let primary: [ClaimAction?] = [.decide, .pay, .confirm]
+        let primary: [ClaimAction?] = [.decide, .pay, .confirm, .refund]
         let questions = isStaff ? try await questionSection(claim) : nil
+        let authorised = try await authorisations(for: claim)
         let others = try await otherClaims(beside: claim)
         let section: PageSection = { [buttons] html in
             html.element("p", [("class", "lead"), ("id", "outcome")]) { html in
@@ -32,9 +34,14 @@ extension InsuranceHandler {
                     html.linkButton(
                         label, "\(claim.path)/\(path)", isPrimary: primary.contains(action))
                 }
+                if isOfficer, let policy = claim.policy {
+                    html.linkButton("Policy account", "/policies/\(policy)#account")
+                }
             }
+            if isOfficer { html.referral(of: claim) }
             html.claimFacts(claim)
             html.claimLines(claim, isForPatient: !isStaff)
+            authorised?(&html)
             questions?(&html)
             if isOfficer { html.citedRecords(of: claim) }
             others?(&html)
@@ -49,6 +56,41 @@ extension ClaimView {
     var hasRest: Bool {
         [.approved, .partial, .denied, .paid, .settled].contains(status) && !isAuthorisation
             && adjudication?.patientShare ?? 0 > 0
+    }
+
+    /// The lines of its adjudication. An outcome of release 0.8.0 or earlier lacks their last days
+    /// and quantities, which the bill then gives.
+    var shownLines: [LineOutcome] {
+        var lines = adjudication?.lines ?? []
+        for (place, billed) in zip(lines.indices, content?.lines ?? [])
+        where (lines[place].sequence, lines[place].day) == (billed.sequence, billed.day) {
+            if billed.lastDay > billed.day { lines[place].lastDay = billed.lastDay }
+            if billed.quantity != ExactDecimal(1) { lines[place].quantity = "\(billed.quantity)" }
+        }
+        return lines
+    }
+
+    /// Its history, oldest first.
+    var steps: [ClaimStep] {
+        let first: ClaimStep = (submittedMs, localized("Submitted by \(provider)"), nil)
+        return [first] + events.map { (atMs: $0.atMs, words: words(for: $0), text: $0.text) }
+    }
+
+    fileprivate func words(for event: ClaimEvent) -> String {
+        let amount = Local.number(money(event.amount ?? 0))
+        return switch event.kind {
+        case .adjudicated: localized("Checked against the plan")
+        case .decided: localized("Decided by an officer")
+        case .appealed: localized("The patient appealed")
+        case .disputed: localized("The patient disputed the service")
+        case .paid: localized("\(insurer) signed a payment of \(amount)")
+        case .reopened: localized("Reopened for a new decision")
+        case .reversed where (event.amount ?? 0) > 0:
+            localized("Reversed, and \(amount) moved to the corrected claim")
+        case .reversed: localized("Reversed")
+        case .carried: localized("\(amount) carried over from the replaced claim")
+        case .refunded: localized("\(insurer) received a refund of \(amount)")
+        }
     }
 
     fileprivate func sentence(isForPatient: Bool) -> String {
@@ -93,6 +135,14 @@ extension ClaimView {
     }
 }
 
+extension ServiceDay {
+    /// A day, or a period if it has a later last day.
+    static func words(from day: String, to last: String?) -> String {
+        guard let last, last > day else { return Local.date(day) }
+        return localized("from \(Local.date(day)) to \(Local.date(last))")
+    }
+}
+
 /// A line of a claim's history: when, what happened, and what somebody wrote.
 typealias ClaimStep = (atMs: UInt64, words: String, text: String?)
 
@@ -114,10 +164,36 @@ extension HTML {
         ])
     }
 
+    /// Why a claim waits for an officer.
+    mutating func referral(of claim: ClaimView) {
+        guard ClaimStatus.queue.contains(claim.status) else { return }
+        let decided = claim.events.lastIndex { $0.kind == .adjudicated || $0.kind == .decided }
+        var causes = [String]()
+        for event in claim.events.dropFirst(decided ?? 0)
+        where [.appealed, .disputed, .reopened].contains(event.kind) {
+            causes.append(claim.words(for: event) + (event.text.map { ": " + $0 } ?? ""))
+        }
+        if let result = claim.adjudication, result.status == .pending {
+            causes += result.claimReasons.filter(\.needsOfficer).map(\.words)
+            for line in result.lines where line.isAccepted {
+                causes += line.reasons.filter(\.needsOfficer).map { "\(line.display): \($0.words)" }
+            }
+        }
+        section("Why it needs a decision", id: "referral") { html in
+            for cause in causes { html.paragraph(cause, style: "typed") }
+            guard claim.events.isReopened else { return }
+            html.paragraph(
+                "The amounts below are those of the last decision. Approving them unchanged "
+                    + "applies the plan to the policy's account as it is now.", style: "quiet")
+        }
+    }
+
     /// The lines with their shares and reasons.
     mutating func claimLines(_ claim: ClaimView, isForPatient: Bool) {
         guard let full = claim.adjudication else { return }
-        let result = isForPatient ? full.withoutIndicators : full
+        var result = full
+        result.lines = claim.shownLines
+        if isForPatient { result = result.withoutIndicators }
         let isPending = result.status == .pending
         var columns: [(name: String, part: (LineOutcome) -> Int64)] = [
             (localized("Billed"), { $0.billed })
@@ -180,7 +256,13 @@ extension HTML {
     private mutating func service(_ line: LineOutcome, showsCode: Bool) {
         text(line.display)
         let code = showsCode && line.code != line.display.uppercased() ? " · \(line.code)" : ""
-        paragraph(Local.date(line.day) + code, style: "quiet")
+        let quantity = line.quantity.map { " · " + localized("Quantity: \(Local.number($0))") }
+        let period = ServiceDay.words(from: line.day, to: line.lastDay)
+        paragraph(period + (quantity ?? "") + code, style: "quiet")
+        if let days = line.duplicateDays {
+            let dates = Local.joined(days.map(Local.date), separator: ", ")
+            element("p", localized("Already claimed: \(dates)"))
+        }
         for reason in line.reasons {
             element("p", [("data-reason", reason.rawValue)]) { html in
                 if reason.isIndicator { html.element("span", [("class", "badge urgent")], "Flag") }
@@ -226,27 +308,8 @@ extension HTML {
     }
 
     fileprivate mutating func claimHistory(_ claim: ClaimView) {
-        let steps: [ClaimStep] =
-            [(claim.submittedMs, localized("Submitted by \(claim.provider)"), nil)]
-            + claim.events.map { event in
-                let words =
-                    switch event.kind {
-                    case .adjudicated: localized("Checked against the plan")
-                    case .decided: localized("Decided by an officer")
-                    case .appealed: localized("The patient appealed")
-                    case .disputed: localized("The patient disputed the service")
-                    case .paid:
-                        localized(
-                            """
-                            \(claim.insurer) signed a payment of \
-                            \(Local.number(claim.money(event.amount ?? 0)))
-                            """
-                        )
-                    }
-                return (event.atMs, words, event.text)
-            }
         section(localized("History"), id: "history") { html in
-            html.claimSteps(steps)
+            html.claimSteps(claim.steps)
             if claim.status == .settled {
                 html.paragraph(
                     localized("\(claim.provider) has confirmed the payment."), style: "quiet")

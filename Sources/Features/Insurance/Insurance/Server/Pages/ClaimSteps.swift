@@ -5,7 +5,8 @@ extension InsuranceHandler {
     func decisionForm() async throws -> Response {
         let claim = try await claim(for: .decide, "decided")
         let lines = (claim.adjudication?.lines ?? []).filter { line in
-            !line.reasons.contains { [.duplicate, .noPrice, .currency].contains($0) }
+            line.duplicateDays != nil
+                || !line.reasons.contains { [.duplicate, .noPrice, .currency].contains($0) }
         }
         let amounts = lines.map { line in
             line.billed == 0
@@ -33,17 +34,16 @@ extension InsuranceHandler {
                     "note", "Explanation", .lines,
                     hint: "The patient and the provider will read it.")
             ]
-        let statement = claim.events.last { $0.kind == .appealed || $0.kind == .disputed }?.text
+        let authorised = try await authorisations(for: claim)
         let form = Form(
             "Decide", action: claim.path + "/decide", fields: fields, button: "Save decision",
             cancel: claim.path
         ) { html in
             html.styleSheet("insurance.css")
-            html.insuranceFacts([
-                ("Patient", claim.patientName), ("Provider", claim.provider),
-                ("Patient's statement", statement),
-            ])
+            html.insuranceFacts([("Patient", claim.patientName), ("Provider", claim.provider)])
+            html.referral(of: claim)
             html.claimLines(claim, isForPatient: false)
+            authorised?(&html)
         }
         return try await answer(form) { values in
             try await service.settler.decide(reader, id, Self.review(of: lines, in: claim, values))
@@ -117,11 +117,47 @@ extension InsuranceHandler {
 
     func cancellationForm() async throws -> Response {
         let claim = try await claim(for: .cancel, "cancelled")
-        let sentence =
-            "\(claim.insurer) will not pay this claim. Its services can then be billed again."
+        let effect =
+            claim.paid > 0
+            ? "\(claim.provider) will owe \(claim.insurer) a refund of \(claim.money(claim.paid))."
+            : "\(claim.insurer) will not pay this claim."
+        let sentence = effect + " Its services can then be billed again."
         return try await step("Cancel claim", "cancel", claim, sentence, button: "Cancel claim") {
             _ in
             try await service.viewer.cancel(reader, id)
+        }
+    }
+
+    func reopeningForm() async throws -> Response {
+        let claim = try await claim(for: .reopen, "reopened")
+        let sentence = "The claim returns to review, and is not paid until it is decided again."
+        let fields = [
+            Field(
+                "note", "Reason", .lines, isRequired: true,
+                hint: "The patient and the provider will read it.")
+        ]
+        return try await step("Reopen", "reopen", claim, sentence, fields, button: "Reopen claim") {
+            try await service.reverser.reopen(reader, id, note: $0["note"] ?? "")
+        }
+    }
+
+    func refundForm() async throws -> Response {
+        let claim = try await claim(for: .refund, "refunded")
+        let owed = claim.money(max(0, -claim.due))
+        let sentence =
+            "\(claim.provider) owes \(claim.insurer) \(owed). "
+            + "Record the refund once it has reached your bank."
+        let fields = [
+            Field("amount", "Amount received", isRequired: true, initial: owed.decimalText),
+            Field("reference", "Reference of the transfer", isRequired: true),
+        ]
+        return try await step(
+            "Record refund", "refund", claim, sentence, fields, button: "Sign refund"
+        ) { values in
+            let minor = try values.amount("amount", atMost: claim.money(Money.minorMax))
+            return try await service.reverser.refund(
+                reader, id, reference: values["reference"] ?? "",
+                amount: claim.money(minor).decimalText)
         }
     }
 

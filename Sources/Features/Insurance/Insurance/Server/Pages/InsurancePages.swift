@@ -74,6 +74,14 @@ enum InsurancePages {
             summary: "Sign a claim's payment."
         ) { try await InsuranceHandler($0).paymentForm() },
         Endpoint.form(
+            "/claims/{id}/reopen", name: "reopenClaimForm", permission: .roles(officers),
+            summary: "Reopen a decided claim."
+        ) { try await InsuranceHandler($0).reopeningForm() },
+        Endpoint.form(
+            "/claims/{id}/refund", name: "refundClaimForm", permission: .roles(officers),
+            summary: "Record a provider's refund."
+        ) { try await InsuranceHandler($0).refundForm() },
+        Endpoint.form(
             "/claims/{id}/confirm", name: "confirmClaimForm", permission: .roles(billing),
             summary: "Confirm a claim's payment."
         ) { try await InsuranceHandler($0).confirmationForm() },
