@@ -179,7 +179,7 @@ extension TestPerson {
         #expect(try await officer.get(correction + "/refund").status == 409)
         try await officer.sees(
             console.policy, "765.00 EUR carried over", "received a refund of 729.00 EUR",
-            "0.00 EUR left of 50.00 EUR")
+            ">0.00 EUR left of 50.00 EUR")
         #expect(try await !clerk.sees(console.policy).contains("carried over"))
 
         try await console.submit(officer, correction + "/reopen", ["note": "Second look"])

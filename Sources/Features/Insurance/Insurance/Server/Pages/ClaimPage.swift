@@ -173,7 +173,7 @@ extension HTML {
         where [.appealed, .disputed, .reopened].contains(event.kind) {
             causes.append(claim.words(for: event) + (event.text.map { ": " + $0 } ?? ""))
         }
-        if let result = claim.adjudication, result.status == .pending {
+        if let result = claim.adjudication, result.status == .pending, !claim.events.isReopened {
             causes += result.claimReasons.filter(\.needsOfficer).map(\.words)
             for line in result.lines where line.isAccepted {
                 causes += line.reasons.filter(\.needsOfficer).map { "\(line.display): \($0.words)" }
@@ -183,8 +183,9 @@ extension HTML {
             for cause in causes { html.paragraph(cause, style: "typed") }
             guard claim.events.isReopened else { return }
             html.paragraph(
-                "The amounts below are those of the last decision. Approving them unchanged "
-                    + "applies the plan to the policy's account as it is now.", style: "quiet")
+                "A change to another claim on the policy can reopen this one. The amounts below "
+                    + "are those of its last decision. Approving them unchanged applies the plan "
+                    + "to the account as it is now.", style: "quiet")
         }
     }
 
@@ -210,7 +211,7 @@ extension HTML {
             columns.append((localized("Insurer pays"), { $0.benefit }))
         }
         let title =
-            isPending && columns.count > 1
+            isPending && columns.count > 1 && !claim.events.isReopened
             ? "Services, as the plan would pay them" : localized("Services")
         section(title, id: "lines") { html in
             let general = result.claimReasons.filter { $0 != .totalMismatch }.map {
@@ -260,8 +261,11 @@ extension HTML {
         let period = ServiceDay.words(from: line.day, to: line.lastDay)
         paragraph(period + (quantity ?? "") + code, style: "quiet")
         if let days = line.duplicateDays {
-            let dates = Local.joined(days.map(Local.date), separator: ", ")
-            element("p", localized("Already claimed: \(dates)"))
+            element("p", localized("Already claimed: \(Local.joined(days.map(Local.date)))"))
+        }
+        let refused = (line.refusedDays ?? []).filter { line.duplicateDays?.contains($0) != true }
+        if !refused.isEmpty {
+            element("p", localized("Not accepted: \(Local.joined(refused.map(Local.date)))"))
         }
         for reason in line.reasons {
             element("p", [("data-reason", reason.rawValue)]) { html in

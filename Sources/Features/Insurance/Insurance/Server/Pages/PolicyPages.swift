@@ -105,7 +105,8 @@ extension InsuranceHandler {
             ])
             html.section(localized("Terms"), id: "terms") { $0.terms(of: policy.plan) }
         }
-        return await page("\(policy.insurer): \(policy.plan.name)", [section])
+        let account = try await accountSection(of: policy)
+        return await page("\(policy.insurer): \(policy.plan.name)", [section, account])
     }
 
     func issuePolicy() async throws -> Response {
