@@ -175,7 +175,7 @@ extension HTML {
         }
         if let result = claim.adjudication, result.status == .pending, !claim.events.isReopened {
             causes += result.claimReasons.filter(\.needsOfficer).map(\.words)
-            for line in result.lines where line.isAccepted {
+            for line in result.lines {
                 causes += line.reasons.filter(\.needsOfficer).map { "\(line.display): \($0.words)" }
             }
         }
