@@ -39,7 +39,8 @@ private struct Console {
         #expect(broken.status == 422 && broken.shows("unknown key"))
         try await submit(officer, "/new-plan", ["plan": Self.plan])
         try await officer.sees("/plans", "The patient pays the first 50.00 EUR")
-        policy = try await submit(clerk, "/billing/41/policy", ["plan": "\(insurer) gold", "start": "2025-01-01"])
+        policy = try await submit(
+            clerk, "/billing/41/policy", ["plan": "\(insurer) gold", "start": "2025-01-01"])
         try await officer.sees("/home", "Policies to issue", "Ada Quill")
         try await officer.save(policy + "/issue")
         try await network.agree()

@@ -7,7 +7,8 @@ struct ClaimCommand: ParsableCommand {
         examples: "submit claim.json", "list --status queue",
         subcommands: [
             Submit.command, List.command, Show.command, Decide.self, Pay.command, Confirm.command,
-            Cancel.command, Reopen.command, Refund.command, Appeal.command, Dispute.command, Proof.self,
+            Cancel.command, Reopen.command, Refund.command, Appeal.command, Dispute.command,
+            Proof.self,
         ])
 
     private static func words(_ reasons: [AdjudicationReason]?) -> String? {

@@ -41,6 +41,14 @@ package enum AdjudicationReason: String, Sendable, Codable, CaseIterable {
         }
     }
 
+    /// Whether it sends a claim to an officer.
+    package var needsOfficer: Bool {
+        switch self {
+        case .needsReview, .highAmount, .primaryUnknown, .overlap, .unclearPeriod, .refundOpen: true
+        default: isIndicator
+        }
+    }
+
     /// A sentence that a patient can read.
     package var words: String {
         switch self {

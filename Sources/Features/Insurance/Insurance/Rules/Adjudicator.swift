@@ -30,11 +30,6 @@ private struct Adjudicator {
     private var copayLeft: Int64
     private var benefitLeft: Int64
 
-    /// Reasons that send a claim to an officer, beside the fraud indicators.
-    private static let referrals: Set<AdjudicationReason> = [
-        .needsReview, .highAmount, .primaryUnknown, .overlap, .unclearPeriod, .refundOpen,
-    ]
-
     init(plan: InsurancePlan, claim: ClaimContent, facts: ClaimFacts, review: OfficerReview?) {
         self.plan = plan
         self.claim = claim
@@ -144,10 +139,7 @@ private struct Adjudicator {
         let accepted = days.filter(\.isAccepted)
         guard !accepted.isEmpty else { return .denied }
         let reasons = result.claimReasons + accepted.flatMap(\.reasons)
-        if review == nil, reasons.contains(where: { $0.isIndicator || Self.referrals.contains($0) })
-        {
-            return .pending
-        }
+        if review == nil, reasons.contains(where: \.needsOfficer) { return .pending }
         let isWhole = days.allSatisfy { line in
             line.reasons.contains(.noPrice)
                 || line.isAccepted && line.writtenOff == 0 && line.uncovered == 0

@@ -38,7 +38,7 @@ struct Authorisations {
     }
 
     /// Oldest first.
-    private var grants: [Grant]
+    private(set) var grants: [Grant]
 
     init(_ facts: ClaimFacts) {
         grants = facts.grants

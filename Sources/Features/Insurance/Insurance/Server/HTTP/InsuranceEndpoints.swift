@@ -110,7 +110,8 @@ extension InsuranceFeature: EndpointProvider {
         Endpoint(
             Routes.cancel, name: "cancelClaim", permission: staff, traits: [.onRecords],
             documentation: .json(
-                "Cancels a claim. What was paid is then to be refunded.", Routes.cancel, problems: problems)
+                "Cancels a claim. What was paid is then to be refunded.", Routes.cancel,
+                problems: problems)
         ) { try await InsuranceHandler($0).cancel() },
         Endpoint(
             Routes.appeal, name: "appealClaim", permission: patients, traits: [.onRecords],
