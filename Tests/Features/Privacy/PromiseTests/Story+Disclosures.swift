@@ -148,6 +148,11 @@ extension Story {
         try await officer.sign(
             officer.post(
                 "/case-reporting", form: ["authority": "\(self[.office].id)", "statute": "ifsg-6"]))
+        let unclear = try await create(
+            "Observation",
+            subject + #","status":"final","valueString":"equivocal","code":{"coding":["#
+                + #"{"system":"http://loinc.org","code":"48508-6"}]}"#)
+        try await officer.wait("/api/v1/public-health/questions", for: unclear)
         for marker in markers("a notifiable diagnosis") {
             let record = try await diagnose("14189004", note: marker)
             add(marker, in: record)
