@@ -97,7 +97,8 @@ extension Question {
         "packsProducts", "packsLocations", "packsCommission", "packsAggregate", "packsUnpack",
         "packsShip", "packsReceive", "packsCancel", "packsTemperature", "packsDispense",
         "packsUndo", "packsDestroy", "packsRecall", "packsMove", "packsExit", "verifyPack",
-        "packJourney", "packStock",
+        "packJourney", "packStock", "packsHold", "packsRelease", "packsCorrect", "packEvents",
+        "packEventsPage",
         "packShipments", "verifyPackPage", "packJourneyPage", "packStockPage", "packForm",
         "packFormSubmit",
         // What somebody began themselves.
