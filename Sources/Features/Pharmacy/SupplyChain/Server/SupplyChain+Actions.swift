@@ -36,6 +36,8 @@ extension SupplyChain {
             throw error.asBadRequest
         } catch let refused as EventPlan.Refused {
             throw NodeError(refusedEvent: refused.reason)
+        } catch let refusal as PackRefusal {
+            throw NodeError(refusing: refusal.reason)
         }
     }
 }
