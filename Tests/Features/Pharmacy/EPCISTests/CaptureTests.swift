@@ -49,9 +49,9 @@ import Testing
     /// Refuses what is destroyed.
     private struct Guard: CaptureParticipant {
         func admit(_ events: [EPCISEvent], behaviour: CaptureErrorBehaviour, by caller: Caller)
-            -> [Int: String]
+            -> [Int: EventEffect]
         {
-            events.firstIndex { $0.bizStep == "destroying" }.map { [$0: "it is not yours"] } ?? [:]
+            events.firstIndex { $0.bizStep == "destroying" }.map { [$0: EventEffect(.refused, "it is not yours")] } ?? [:]
         }
     }
 

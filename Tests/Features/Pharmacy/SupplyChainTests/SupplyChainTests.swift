@@ -132,7 +132,7 @@ import Testing
                 event("packing", "ADD", #""parentID":"\#(sscc)","childEPCs":\#(epcs[..<2])"#),
             ]
             func shipping(_ party: String) -> String {
-                event("shipping", "OBSERVE", #""epcList":["\#(sscc)"],\#(to)"\#(party)"}]"#)
+                event("shipping", "OBSERVE", #""epcList":["\#(sscc)"],\#(to)"\#(party)"}]"#, hour: 1)
             }
             try await maker.capture(
                 made + [shipping("urn:epc:id:pgln:9521234.99999")], fails: "GLN")
@@ -147,11 +147,11 @@ import Testing
             let warm = #""sensorReport":[{"type":"Temperature","uom":"FAH","maxValue":46.5}]"#
             let foreign = "urn:epc:id:sgtin:9521234.054322.S1"
             try await pharmacist.capture([
-                event("receiving", "OBSERVE", #""epcList":["\#(sscc)","\#(foreign)"]"#),
+                event("receiving", "OBSERVE", #""epcList":["\#(sscc)","\#(foreign)"]"#, hour: 2),
                 event(
                     "sensor_reporting", "OBSERVE",
-                    #""epcList":["\#(epcs[1])","\#(epcs[2])"],"sensorElementList":[{\#(warm)}]"#),
-                event("decommissioning", "DELETE", #""epcList":["\#(sscc)"]"#),
+                    #""epcList":["\#(epcs[1])","\#(epcs[2])"],"sensorElementList":[{\#(warm)}]"#, hour: 3),
+                event("decommissioning", "DELETE", #""epcList":["\#(sscc)"]"#, hour: 4),
             ])
             #expect(
                 try await pharmacist.verdicts(epcs) == ["genuine", "cold-chain-broken", "genuine"])
@@ -163,7 +163,7 @@ import Testing
             let recall = event("holding", "OBSERVE", first + #","disposition":"recalled""#)
             try await maker.capture([recall], fails: "by lot")
             try await pharmacist.capture([
-                event("decommissioning", "DELETE", first + #","disposition":"dispensed""#)
+                event("decommissioning", "DELETE", first + #","disposition":"dispensed""#, hour: 5)
             ])
             let repacking = event(
                 "repackaging", "ADD", #""inputEPCList":\#(third),"outputEPCList":["\#(foreign)"]"#)
@@ -233,7 +233,7 @@ import Testing
     /// Ends a capture after its ledger step and before its event is stored.
     private struct Crash: CaptureParticipant {
         func admit(_ events: [EPCISEvent], behaviour: CaptureErrorBehaviour, by caller: Caller)
-            throws -> [Int: String]
+            throws -> [Int: EventEffect]
         {
             throw NodeError(.unavailable, "crashed")
         }
@@ -270,10 +270,10 @@ import Testing
         #"{"codes":\#(codes)\#(more.isEmpty ? "" : ",")\#(more)}"#
     }
 
-    private func event(_ step: String, _ action: String, _ rest: String) -> String {
+    private func event(_ step: String, _ action: String, _ rest: String, hour: Int = 0) -> String {
         let type = rest.contains("parentID") ? "AggregationEvent" : "ObjectEvent"
         return #"{"type":"\#(type)","action":"\#(action)","bizStep":"\#(step)",\#(rest),"#
-            + #""eventTime":"2026-01-01T00:00:00Z","eventTimeZoneOffset":"+00:00"}"#
+            + #""eventTime":"2026-01-01T0\#(hour):00:00Z","eventTimeZoneOffset":"+00:00"}"#
     }
 }
 

@@ -1,7 +1,7 @@
 /// What an event did beyond being stored, or why it did nothing.
 package struct EventEffect: Codable, Sendable, Equatable {
     /// The outcome in one word.
-    package enum Result: String, Codable, Sendable {
+    package enum Result: String, CaseIterable, Codable, Sendable {
         case applied
         /// It takes effect, or its full effect, once an event that is missing has arrived.
         case waiting

@@ -26,6 +26,7 @@ final class PendingEvents: Sendable {
         case findLeftovers
         /// The event of which this file is a piece.
         case finish(Identifier)
+        case resumeWaiting
     }
 
     static let declaration = StoreDeclaration("pack-events")
@@ -58,7 +59,7 @@ final class PendingEvents: Sendable {
 
     /// The files of an event; none for one that a client sent, and can send again.
     private func names(of event: EPCISEvent) -> [Identifier] {
-        guard let id = event.eventID, id.hasPrefix(EventPlan.ownEventPrefix) else { return [] }
+        guard let id = event.eventID, event.isOwn, !event.isErrorDeclaration else { return [] }
         let count = (event.json.rawBytes.count - 1) / PendingEvents.pieceBytes + 1
         return (0..<count).map { PendingEvents.name("\(id) \(event.eventTimeMs)", $0) }
     }
@@ -101,11 +102,18 @@ extension SupplyChain: PrimaryWorker {
     private static let orderingTime = Duration.seconds(180)
 
     /// Stores the events that the last run or the former primary has left, and whose steps the
-    /// ledger has.
+    /// ledger has. Also applies the events that have waited for another member's.
     package func run(_ environment: WorkerEnvironment) async {
         let end = ContinuousClock.now + SupplyChain.orderingTime
         let retries = pending.retries
+        async let _: Void = watchBlocks()
         await retries.run(startingWith: [.findLeftovers]) { job in
+            if job == .resumeWaiting {
+                guard environment.servesRecords() else {
+                    return retries.add(job, after: .seconds(1))
+                }
+                return try await resumeWaiting()
+            }
             guard case .finish(let name) = job else {
                 for name in try pending.leftovers() { retries.add(.finish(name)) }
                 return
@@ -116,6 +124,20 @@ extension SupplyChain: PrimaryWorker {
                 try await store(names.compactMap(pending.files.read)) || isLate
             else { return retries.add(job, after: .seconds(1)) }
             for name in names { try pending.files.remove(name) }
+        }
+    }
+
+    /// Main's blocks suffice, since a channel's steps are anchored there.
+    private func watchBlocks() async throws {
+        let heads = ledgers.main.engine.heads
+        while true {
+            let height = heads.height
+            // The job reports a store that cannot be read.
+            let count = (try? waiting.all().count) ?? 1
+            // Looking takes longer the more events wait.
+            try await Task.sleep(for: .milliseconds(250 + count))
+            if count > 0 { pending.retries.add(.resumeWaiting) }
+            try await heads.wait(above: height)
         }
     }
 

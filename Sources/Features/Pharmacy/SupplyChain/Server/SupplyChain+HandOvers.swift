@@ -67,28 +67,51 @@ extension SupplyChain {
     /// Takes packs that were handed over out of the containers that are about to move.
     ///
     /// - Throws: `NodeError` if one of the units itself was handed over since it was checked.
-    func leaveOutHandOvers(from units: [Identifier]) async throws {
+    func leaveOutHandOvers(from steps: [PlannedStep]) async throws {
         guard let handOvers else { return }
         let candidates = Set(try handOvers.candidates())
         guard !candidates.isEmpty else { return }
-        let state = ledger.overlay
-        let named = Set(units)
-        var byParent = [Identifier: [Identifier]]()
-        for unit in units where try state.pack(unit) != nil {
-            for (token, pack) in try state.contents(of: [unit]) where candidates.contains(token) {
-                guard try handOvers.handOver(of: token) != nil else { continue }
-                guard !named.contains(token), let parent = Identifier(pack.parent) else {
-                    throw NodeError(refusing: .packDispensed)
+        for planned in steps {
+            let state = ledger.overlay
+            let named = Set(planned.takenUnits)
+            var byParent = [Identifier: [Identifier]]()
+            for unit in named where try state.pack(unit) != nil {
+                for (token, pack) in try state.contents(of: [unit])
+                where candidates.contains(token) {
+                    guard try handOvers.handOver(of: token) != nil else { continue }
+                    guard !named.contains(token), let parent = Identifier(pack.parent) else {
+                        throw NodeError(refusing: .packDispensed)
+                    }
+                    byParent[parent, default: []].append(token)
                 }
-                byParent[parent, default: []].append(token)
+            }
+            for (parent, packs) in byParent {
+                try await unpack(packs.sorted(), from: parent, before: planned.step)
             }
         }
-        for (parent, packs) in byParent {
-            try await submitStep {
-                $0.disaggregate.parent = parent.bytes.field
-                $0.disaggregate.units = packs.sorted().packed.field
+    }
+
+    /// Takes the step's time, since that of a hand-over must stay off the ledger.
+    private func unpack(_ packs: [Identifier], from parent: Identifier, before next: WirePackStep)
+        async throws
+    {
+        try await submitStep { step in
+            guard case .record(let taking) = next.step else {
+                step.disaggregate.parent = parent.bytes.field
+                step.disaggregate.units = packs.packed.field
+                return
             }
+            step.record.fact.kind = .unpack
+            step.record.fact.event = step.id
+            step.record.fact.atMs = taking.fact.atMs
+            step.record.fact.subject = parent.bytes.field
+            step.record.units = packs.packed.field
         }
+    }
+
+    /// Whether this member has handed a pack over that its ledger still has in stock.
+    func isHandedOver(_ token: Identifier, _ pack: WirePackState) throws -> Bool {
+        try pack.canExit(with: member) && handOvers?.handOver(of: token) != nil
     }
 
     /// The state of a ledger without this member's hand-overs.
@@ -127,7 +150,15 @@ extension PlannedStep {
         case .aggregate(let packing): [Identifier](packed: packing.units)
         case .dispense(let units), .destroy(let units): [Identifier](packed: units)
         case .cross(let crossing): [Identifier](packed: crossing.send)
+        case .record(let record) where record.fact.kind.takesUnits:
+            [Identifier](packed: record.units)
+        case .uncommission(let packs): [Identifier](packed: packs)
         default: []
         }
     }
+}
+
+extension WirePackFact.Kind {
+    /// Whether it takes units from the stock, or packs them into a container.
+    var takesUnits: Bool { [.ship, .pack, .dispense, .destroy].contains(self) }
 }

@@ -12,6 +12,7 @@ package final class SupplyChain: Sendable {
     /// Names, storage ranges and lot numbers.
     package let catalogue: Catalogue
     let pending: PendingEvents
+    let waiting: WaitingEvents
     let records: Records
     let member: Identifier
     unowned let services: FeatureServices
@@ -28,6 +29,7 @@ package final class SupplyChain: Sendable {
         services = context.services
         catalogue = try Catalogue(context)
         pending = try PendingEvents(context)
+        waiting = try WaitingEvents(context)
         ledgers = context.ledgers
         ledger = context.ledgers.main
     }
@@ -38,6 +40,7 @@ package final class SupplyChain: Sendable {
         services = other.services
         catalogue = other.catalogue
         pending = other.pending
+        waiting = other.waiting
         ledgers = other.ledgers
         self.ledger = ledger
     }
@@ -53,10 +56,11 @@ package final class SupplyChain: Sendable {
 
     /// Submits steps in order. None takes a pack that was handed over on prescription.
     func submit(_ steps: [PlannedStep]) async throws {
-        let taken = steps.flatMap(\.takenUnits)
-        guard !taken.isEmpty else { return try await submitCommands(of: steps) }
+        guard steps.contains(where: { !$0.takenUnits.isEmpty }) else {
+            return try await submitCommands(of: steps)
+        }
         try await withStock(on: [ledger]) {
-            try await leaveOutHandOvers(from: taken)
+            try await leaveOutHandOvers(from: steps)
             try await submitCommands(of: steps)
         }
     }
@@ -142,12 +146,12 @@ package final class SupplyChain: Sendable {
 extension SupplyChain: CaptureParticipant {
     package func admit(
         _ events: [EPCISEvent], behaviour: CaptureErrorBehaviour, by caller: Caller
-    ) async throws -> [Int: String] {
+    ) async throws -> [Int: EventEffect] {
         let name = events.first?.channel ?? ledger.name
         guard events.allSatisfy({ $0.channel == name }), ledgers.admits(caller, to: name) else {
             let reason =
                 "\(EPCISEvent.channelKey) must name the same channel of this member in all events"
-            return Dictionary(uniqueKeysWithValues: events.indices.map { ($0, reason) })
+            return Dictionary(uniqueKeysWithValues: events.indices.map { ($0, EventEffect(.refused, reason)) })
         }
         // Two ledgers must not take the same serial number at once.
         let isExclusive = !ledgers.names.isEmpty && events.contains { $0.ilmd("lotNumber") != nil }
@@ -156,29 +160,29 @@ extension SupplyChain: CaptureParticipant {
         return try await on(ledgers.require(name)).apply(events, behaviour, by: caller)
     }
 
-    private func apply(
-        _ events: [EPCISEvent], _ behaviour: CaptureErrorBehaviour, by caller: Caller
-    )
-        async throws -> [Int: String]
+    /// Applies new events, and the waiting ones whose turn has come.
+    func apply(_ events: [EPCISEvent], _ behaviour: CaptureErrorBehaviour, by caller: Caller)
+        async throws -> [Int: EventEffect]
     {
         let bridge = ledger.isMain ? nil : bridge(to: ledger)
         try bridge?.requireTrading()
         try await bridge?.requireCurrent()
-        var plan = EventPlan(self, caller: caller)
-        var refusals: [Int: String] = [:]
-        for (position, event) in events.enumerated() where !event.isErrorDeclaration {
-            refusals[position] = try await plan.add(event)
-        }
-        guard refusals.isEmpty || behaviour == .proceed else { return refusals }
+        var capture = CapturePlan(self, caller: caller)
+        try await capture.add(events, by: caller)
+        guard capture.refusals.isEmpty || behaviour == .proceed else { return capture.refusals }
+        if events.isEmpty || !capture.plan.steps.isEmpty { try await capture.catchUp() }
+        let (effects, open) = try capture.conclusion()
+        let plan = capture.plan
         if !plan.steps.isEmpty { try records.requireOnline() }
         for note in plan.notes { try await write(note, by: caller) }
         if events.count == 1, let step = plan.steps.first.flatMap({ Identifier($0.step.id) }) {
             try pending.keep(events[0], step: PackToken.step(step, of: member), by: caller)
         }
         try await submit(plan.steps)
+        try waiting.replace(capture.settled, with: open)
         try await bridge?.confirm()
         await catalogue.prefetch(lots: plan.receivedLots)
-        guard plan.transfers || plan.dispenses else { return refusals }
+        guard plan.transfers || plan.dispenses else { return effects }
         do {
             try await ledgers.main.settle(
                 Decision(isOwn: !plan.transfers), plan.transfers ? "the transfer" : "the dispense",
@@ -188,7 +192,7 @@ extension SupplyChain: CaptureParticipant {
             if events.count == 1 { pending.leaveToWorker(events[0]) }
             throw error
         }
-        return refusals
+        return effects
     }
 
     package func captured(_ events: [EPCISEvent], by caller: Caller) {

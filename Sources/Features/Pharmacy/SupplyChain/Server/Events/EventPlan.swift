@@ -16,6 +16,8 @@ struct EventPlan {
     /// Why an event is not accepted.
     struct Refused: Error {
         let reason: String
+        /// The contract's reason, if it is the contract that refuses.
+        var cause: RefusalReason?
     }
 
     /// A pack or container that an event names and the ledger knows.
@@ -28,7 +30,7 @@ struct EventPlan {
     }
 
     let service: SupplyChain
-    let caller: Caller
+    private(set) var caller: Caller
     var state: StateOverlay
     private(set) var steps: [PlannedStep] = []
     /// Records to write before the steps are submitted.
@@ -40,6 +42,14 @@ struct EventPlan {
     var dispenses = false
     /// Makes the ids of the current event's steps unique to that event.
     var eventKey = ""
+    /// Whether the current event is a command, which takes effect at once or is refused.
+    private(set) var isStrict = false
+    /// What keeps the current event from its full effect.
+    var awaited = Awaited()
+    /// The keys of the events whose error declarations this plan has accepted.
+    private(set) var retracted: Set<String> = []
+    /// When the lots were recalled that this plan's events recall.
+    var recallMs: [Identifier: Int64] = [:]
     /// The current event's identifiers by token, for refusals.
     private var named: [Identifier: EPC] = [:]
 
@@ -48,90 +58,52 @@ struct EventPlan {
     /// CBV has no step for it.
     static let undoStep = "urn:cairn:bizstep:undo_dispensing"
     static let reasonKey = "urn:cairn:reason"
-    /// With the value `true`, it vouches for an implausible reading.
+    /// With the value `true`, it vouches for an implausible reading, or for shipping unfit packs.
     static let confirmedKey = "urn:cairn:confirmed"
     static let implausibleEnding = "would break the cold chain for good"
+    static let unfitEnding = "cannot be dispensed by their recipient"
 
     init(_ service: SupplyChain, caller: Caller) {
         self.service = service
         self.caller = caller
-        state = service.overlay
+        state = service.sharedOverlay
     }
 
     var member: Identifier { service.member }
 
+    /// Whether its ledger takes dated facts. Until then, steps count in the order of their arrival.
+    var isDated: Bool { get throws { try state.keepsFacts } }
+
     /// Adds all steps of an event, or none.
     ///
-    /// - Returns: why it is refused.
-    mutating func add(_ event: EPCISEvent) async throws -> String? {
+    /// - Parameter isRetraction: whether to take the event back.
+    /// - Throws: `Refused`.
+    mutating func add(_ meaning: EventMeaning, by caller: Caller, isRetraction: Bool = false)
+        async throws
+    {
         let before = (steps: steps.count, notes: notes.count)
-        let ownID = event.eventID.flatMap { $0.hasPrefix(EventPlan.ownEventPrefix) ? $0 : nil }
-        eventKey = ownID ?? event.fingerprint
+        self.caller = caller
+        eventKey = meaning.key
+        isStrict = meaning.event.isOwn && meaning.event.recordTimeMs == 0 && !isRetraction
+        awaited = Awaited()
         named = [:]
         do {
-            try await plan(event)
-            return nil
-        } catch let refused as Refused {
+            if isRetraction {
+                try await retract(meaning)
+                retracted.insert(meaning.key)
+            } else {
+                try await commission(meaning.commissioned, meaning.event)
+                try recall(meaning)
+                for act in meaning.acts { try await perform(act, of: meaning) }
+            }
+        } catch {
             notes.removeLast(notes.count - before.notes)
             if steps.count > before.steps {
                 steps.removeLast(steps.count - before.steps)
-                state = service.overlay
+                state = service.sharedOverlay
                 for planned in steps { _ = try attempt(planned.step) }
             }
-            return refused.reason
-        }
-    }
-
-    private mutating func plan(_ event: EPCISEvent) async throws {
-        let isAggregation = event.type == "AggregationEvent"
-        let step = event.bizStep
-        let action = event.action
-        let listed = event.epcs
-        if event.type == "ObjectEvent", action == "ADD" { try await commission(listed, event) }
-        try await commission(event.outputEPCs, event)
-        if event.disposition == "recalled" { try recall(event) }
-        if event.type == "TransformationEvent" {
-            // Repackaged packs must not stay genuine beside the new ones.
-            let inputs = event.json["inputEPCList"]?.elements.compactMap { $0.string.map(EPC.init) }
-            let kept = Set(event.outputEPCs)
-            return try destroy(units((inputs ?? []).filter { !kept.contains($0) }).filter(\.isPack))
-        }
-        guard
-            action != "ADD" || step != "commissioning" || isAggregation || !event.readings.isEmpty
-        else { return }
-        let parent = event.parent.map { [$0] } ?? []
-        // Units taken out of a container no longer follow it.
-        let subjects = action == "DELETE" && !listed.isEmpty ? listed : parent + listed
-        if step == "receiving" || step == "accepting" { try receive(units(parent + listed)) }
-        // A temperature that was measured up to now concerns what is in a container up to now.
-        if action == "DELETE" { try await measure(event, subjects) }
-        if isAggregation, let parent = event.parent {
-            if action == "DELETE" {
-                try disaggregate(listed, from: parent)
-            } else if action == "ADD" || step == "packing" {
-                try aggregate(units(listed), into: parent)
-            }
-        }
-        if action != "DELETE" { try await measure(event, subjects) }
-        switch step {
-        case "shipping": try ship(units(subjects), event)
-        case "void_shipping":
-            let units = try units(subjects)
-            if !units.isEmpty { transfers = true }
-            try add(units.filter { !$0.state.shipment.isEmpty }) { $0.cancelShipping = $1 }
-        case "dispensing", "retail_selling": try dispense(units(subjects)) { $0.dispense = $1 }
-        case EventPlan.undoStep: try dispense(units(subjects)) { $0.undoDispense = $1 }
-        case "destroying": try destroy(units(subjects))
-        case _ where event.disposition == "destroyed": try destroy(units(subjects))
-        case _ where step == "decommissioning" || event.type == "ObjectEvent" && action == "DELETE":
-            // Retiring a pallet's label leaves its packs alone.
-            let packs = try units(subjects).filter { $0.isPack && $0.state.status != .dispensed }
-            if event.disposition == "dispensed" || event.disposition == "retail_sold" {
-                try dispense(packs) { $0.dispense = $1 }
-            } else {
-                try destroy(packs)
-            }
-        default: break
+            throw error
         }
     }
 
@@ -171,7 +143,7 @@ struct EventPlan {
             let share = if case .recall = step.step { Packs.unitsMax } else { cost }
             if cost > 0 { steps.append(PlannedStep(step: step, bytes: bytes, cost: share)) }
         } catch let refusal as PackRefusal {
-            throw Refused(reason: describe(refusal))
+            throw Refused(reason: describe(refusal), cause: refusal.reason)
         }
         return PackToken.step(id, of: member)
     }
@@ -195,6 +167,13 @@ struct EventPlan {
         return "\(named[token]?.label ?? "a unit in one of the containers"): \(reason)"
     }
 
+    /// A refusal that only an event with `confirmedKey` overcomes.
+    func question(_ doubt: String) -> Refused {
+        Refused(
+            reason: isStrict
+                ? doubt : "\(doubt); if it is right, set \(EventPlan.confirmedKey) to true")
+    }
+
     func require(_ roles: Set<Role>, to act: String) throws {
         guard roles.isDisjoint(with: caller.roles) else { return }
         let names = roles.sorted().map(\.rawValue).joined(separator: " or ")
@@ -215,6 +194,18 @@ extension EventPlan.Unit {
         let token = PackToken.container(PackToken.containerHash(epc.uri))
         guard let container = try state.pack(token) else { return nil }
         self.init(epc: epc, token: token, state: container)
+    }
+}
+
+extension StateOverlay {
+    var keepsFacts: Bool {
+        get throws { try ContractVersions.isActive(Packs.name.rawValue, Packs.factsVersion, self) }
+    }
+
+    /// Whether an identifier is the serial number of a registered product.
+    func isRegistered(_ epc: EPC) throws -> Bool {
+        guard case .sgtin(let gtin, _) = epc else { return false }
+        return try product(PackToken.product(gtin)) != nil
     }
 }
 

@@ -1,0 +1,184 @@
+import CairnKit
+import EPCIS
+import FoundationEssentials
+import SupplyChainContract
+import SwiftProtobuf
+
+/// Records what happened to packs and containers as dated facts, and takes facts back.
+extension EventPlan {
+    mutating func perform(_ act: EventMeaning.Act, of meaning: EventMeaning) async throws {
+        var units = try reachable(act.epcs, for: act.kind).filter {
+            $0.isPack || !act.sparesContainers
+        }
+        // A system may decommission what was handed over on prescription.
+        if act.sparesContainers { units = try units.filter { try !service.isHandedOver($0.token, $0.state) } }
+        guard !units.isEmpty else { return }
+        try prepare(act.kind)
+        try requireNotHandedOver(units, for: act.kind)
+        var record = WireRecordFact()
+        record.fact.kind = act.kind
+        record.fact.event = meaning.id(of: act).bytes.field
+        record.fact.atMs = UInt64(clamping: meaning.timeMs)
+        record.fact.hold = act.hold
+        // A reading that concerns no pack is no mistake.
+        record.strict = isStrict && act.kind != .warm
+        if let container = act.container {
+            if act.kind == .pack, try self.units([container]).isEmpty {
+                let name = PackToken.containerHash(container.uri)
+                record.newContainer = name.bytes.field
+                record.fact.subject = PackToken.container(name).bytes.field
+            } else {
+                guard let known = try reachable([container], for: act.kind).first else { return }
+                record.fact.subject = known.token.bytes.field
+            }
+        }
+        switch act.kind {
+        case .warm: try await measure(record, on: units, in: meaning.event)
+        case .ship: try await ship(record, on: units, as: act, of: meaning)
+        default: try add(record, on: units)
+        }
+        if act.kind == .receive {
+            let contents = try state.contents(of: units.map(\.token))
+            receivedLots.formUnion(contents.compactMap { Identifier($0.1.lot) })
+        }
+    }
+
+    mutating func retract(_ meaning: EventMeaning) async throws {
+        for act in meaning.acts.reversed() {
+            if try act.epcs.contains(where: state.isRegistered) { try requireRole(for: act.kind) }
+            let known = try units(act.epcs)
+            guard !known.isEmpty else { continue }
+            try requireDated("a correction")
+            let id = meaning.id(of: act)
+            let outcomes = try state.outcomes(of: id, by: member, on: known.map(\.token))
+            let affected = zip(known, outcomes).filter { $0.1 != .absent && $0.1 != .retracted }
+                .map(\.0)
+            guard !affected.isEmpty else { continue }
+            try prepare(act.kind)
+            if act.kind == .receive,
+                try state.contents(of: affected.map(\.token)).contains(where: { try service.isHandedOver($0.0, $0.1) })
+            {
+                throw Refused(reason: "one of its packs was handed over on prescription since")
+            }
+            var record = WireRecordFact()
+            record.fact.kind = .retract
+            record.fact.event = id.bytes.field
+            record.fact.atMs = UInt64(clamping: meaning.timeMs)
+            try add(record, on: affected)
+        }
+        try await uncommission(meaning)
+    }
+
+    /// Adds a fact about units, or has it wait for the member that has them.
+    mutating func add(_ record: WireRecordFact, on units: [Unit]) throws {
+        guard try isDated else { return try addUndated(record, on: units) }
+        var record = record
+        record.units = units.map(\.token).packed.field
+        do { try add { $0.record = record } } catch let refused as Refused
+            where !isStrict && [.packSignedFor, .packNotHeld].contains(refused.cause)
+        {
+            if [.dispense, .destroy].contains(record.fact.kind), refused.cause == .packSignedFor {
+                // Two members claim the pack, so neither may hand it out.
+                record.fact.kind = .hold
+                record.fact.hold = .quarantined
+                try add { $0.record = record }
+            }
+            awaited.obstacle = refused.reason
+            for unit in units { awaited.add(unit.token, try state.pack(unit.token)) }
+        }
+    }
+
+    /// The units about which this member can record facts. The event waits for the others.
+    private mutating func reachable(_ epcs: [EPC], for kind: WirePackFact.Kind) throws -> [Unit] {
+        let known = try units(epcs).filter { !$0.state.withdrawn }
+        guard try isDated, !isStrict || kind == .warm else { return known }
+        let own = known.filter { $0.state.members.contains(member) }
+        guard own.count < epcs.count else { return own }
+        let reached = Set(own.map(\.epc))
+        let foreign = Dictionary(known.map { ($0.epc, $0) }) { first, _ in first }
+        for epc in epcs where !reached.contains(epc) {
+            if let unit = foreign[epc] {
+                awaited.add(unit.token, unit.state)
+            } else {
+                awaited.add(unknown: epc, isRegistered: try state.isRegistered(epc))
+            }
+        }
+        return own
+    }
+
+    private func requireRole(for kind: WirePackFact.Kind) throws {
+        guard kind == .dispense || kind == .undo else { return }
+        try require(SupplyChainFeature.dispensers, to: "dispense packs")
+    }
+
+    /// Checks the caller's role, and notes what the other members must confirm.
+    private mutating func prepare(_ kind: WirePackFact.Kind) throws {
+        try requireRole(for: kind)
+        if kind == .dispense || kind == .undo { dispenses = true }
+        if [.ship, .receive, .cancel].contains(kind) { transfers = true }
+    }
+
+    private func requireNotHandedOver(_ units: [Unit], for kind: WirePackFact.Kind) throws {
+        guard kind.takesUnits || kind == .undo,
+            let unit = try units.first(where: { try service.isHandedOver($0.token, $0.state) })
+        else { return }
+        let reason = Packs.explain(kind == .undo ? .packOtherFill : .packDispensed) ?? ""
+        throw Refused(reason: "\(unit.epc.label): \(reason)")
+    }
+
+    /// The units, and all that was in them at some time of a period.
+    func contents(of units: [Unit], during period: ClosedRange<UInt64>) throws -> [WirePackState] {
+        let tokens = units.map(\.token)
+        do {
+            guard try isDated else { return try state.contents(of: tokens).map(\.1) }
+            return try state.contents(of: tokens, during: period).map(\.1)
+        } catch is PackRefusal {
+            throw Refused(reason: "one event can concern at most \(Packs.unitsMax) packs")
+        }
+    }
+
+    // MARK: Before the contract's version 3
+
+    func requireDated(_ what: String) throws {
+        guard try !isDated else { return }
+        throw Refused(
+            reason: "\(what) needs the contract packs in version \(Packs.factsVersion); an "
+                + "administrator runs `cairn network activate`")
+    }
+
+    /// Leaves out the units that are as the fact says, so that two systems may report one thing.
+    private mutating func addUndated(_ record: WireRecordFact, on units: [Unit]) throws {
+        let fact = record.fact
+        switch fact.kind {
+        case .receive:
+            try add(units.filter { Identifier($0.state.holder) != member }) { $0.receive = $1 }
+        case .pack:
+            try add(units.filter { $0.state.parent != fact.subject }) {
+                $0.aggregate.isContainer = !record.newContainer.isEmpty
+                $0.aggregate.parent = record.newContainer.isEmpty ? fact.subject : record.newContainer
+                $0.aggregate.units = $1
+            }
+        case .unpack:
+            try add(units.filter { $0.state.parent == fact.subject }) {
+                $0.disaggregate.parent = fact.subject
+                $0.disaggregate.units = $1
+            }
+        case .empty:
+            try add(units.filter { !$0.state.children.isEmpty }) { $0.disaggregate.parent = $1 }
+        case .warm:
+            try add(units) {
+                $0.breakColdChain.products = fact.subject
+                $0.breakColdChain.atMs = fact.spans.min() ?? 0
+                $0.breakColdChain.units = $1
+            }
+        case .dispense: try add(units) { $0.dispense = $1 }
+        case .undo: try add(units) { $0.undoDispense = $1 }
+        case .destroy:
+            let left = units.filter { isStrict ? $0.state.status != .destroyed : $0.state.status == .active }
+            try add(left) { $0.destroy = $1 }
+        case .cancel: try add(units.filter { !$0.state.shipment.isEmpty }) { $0.cancelShipping = $1 }
+        case .release: break
+        default: try requireDated("a hold")
+        }
+    }
+}

@@ -1,0 +1,149 @@
+import CairnKit
+import EPCIS
+import SupplyChainContract
+import SwiftProtobuf
+
+/// What the ledger has made of an event, in words.
+struct EventReport {
+    /// The units on which its facts are recorded, but cannot count yet.
+    private(set) var inert: [EventPlan.Unit] = []
+    /// Whether it names units of this member without having left facts on them.
+    private(set) var lacksFacts = false
+    private var done: [String] = []
+    private var missing: [String] = []
+    private var remarks: [String]
+    private let member: Identifier
+    private let state: StateOverlay
+
+    private static let verbs: [WirePackFact.Kind: String] = [
+        .receive: "received", .pack: "packed", .unpack: "unpacked", .empty: "emptied",
+        .release: "ended the quarantine of", .warm: "recorded an excursion of",
+        .dispense: "dispensed", .undo: "returned to stock", .destroy: "destroyed", .ship: "shipped",
+        .cancel: "cancelled shipping of",
+    ]
+    private static let holdVerbs: [WirePackHold: String] = [
+        .quarantined: "quarantined", .damaged: "marked as damaged", .stolen: "marked as stolen",
+    ]
+
+    init(_ meaning: EventMeaning, by member: Identifier, _ state: StateOverlay) throws {
+        self.member = member
+        self.state = state
+        remarks = meaning.remarks
+        try addLots(of: meaning)
+        for act in meaning.acts { try add(act, id: meaning.id(of: act)) }
+        if meaning.acts.isEmpty, done.isEmpty, missing.isEmpty, remarks.isEmpty {
+            remarks.append("nothing in it changes the state of a registered pack")
+        }
+    }
+
+    /// - Parameter isUndated: whether it had its effect before the ledger kept dated facts.
+    func effect(isUndated: Bool) -> EventEffect {
+        var done = done
+        if isUndated, done.isEmpty { done = ["it counted when it arrived, and cannot be corrected"] }
+        let result: EventEffect.Result =
+            !missing.isEmpty ? .waiting : done.isEmpty ? .noEffect : .applied
+        var seen = Set<String>()
+        let parts = (done + missing + remarks).filter { seen.insert($0).inserted }
+        return EventEffect(
+            result, parts.isEmpty ? "it changes no pack here" : parts.joined(separator: "; "))
+    }
+
+    private mutating func addLots(of meaning: EventMeaning) throws {
+        var counts: [String: Int] = [:]
+        for case .sgtin(let gtin, _) in meaning.commissioned { counts[gtin, default: 0] += 1 }
+        let number = meaning.event.ilmd("lotNumber")
+        for (gtin, count) in counts.sorted(by: { $0.key < $1.key }) {
+            if try state.product(PackToken.product(gtin)) == nil {
+                remarks.append("GTIN \(gtin) is not registered")
+            } else if let number {
+                done.append("commissioned \(Counted.text(count, "pack")) of lot \(number)")
+            }
+        }
+        for lot in meaning.recalled {
+            let owner = try state.product(PackToken.product(lot.gtin))
+            if owner.flatMap({ Identifier($0.member) }) != member {
+                remarks.append("only a product's owner recalls a lot; name packs to hold them")
+            } else if try state.lot(lot.id.bytes) == nil {
+                missing.append("no pack of lot \(lot.number) was commissioned yet")
+            } else {
+                done.append("recalled lot \(lot.number)")
+            }
+        }
+    }
+
+    private mutating func add(_ act: EventMeaning.Act, id: Identifier) throws {
+        let units = try own(act.epcs).filter { $0.isPack || !act.sparesContainers }
+        guard !units.isEmpty else { return }
+        if let container = act.container, try own([container]).isEmpty { return }
+        var applied = 0
+        var idle: [String] = []
+        let before = inert.count
+        for (unit, outcome) in zip(
+            units, try state.outcomes(of: id, by: member, on: units.map(\.token)))
+        {
+            switch outcome {
+            case .applied: applied += 1
+            case .already, .retracted: idle.append("\(unit.epc.label): it already was as it says")
+            case .absent where act.kind == .warm:
+                idle.append("no reading left the range of a pack that was there at its time")
+            case .absent: lacksFacts = lacksFacts || act.kind != .release
+            case .inert(let reason):
+                let words = "\(unit.epc.label): at that time, \(Packs.explain(reason) ?? "\(reason)")"
+                // No missing event explains these, since a reading may follow a hand-over, and a
+                // decommissioning a sale.
+                if act.kind == .warm
+                    || act.kind == .destroy && act.sparesContainers && reason == .packDispensed
+                {
+                    idle.append(words)
+                } else {
+                    if inert.count == before { missing.append(words) }
+                    inert.append(unit)
+                }
+            }
+        }
+        remarks += idle.prefix(1)
+        guard applied > 0, let verb = Self.verbs[act.kind] ?? Self.holdVerbs[act.hold] else {
+            return
+        }
+        done.append("\(verb) \(Counted.text(applied, "unit"))")
+    }
+
+    /// The units that this member holds, held or awaits. Says what is the matter with the others.
+    private mutating func own(_ epcs: [EPC]) throws -> [EventPlan.Unit] {
+        var units: [EventPlan.Unit] = []
+        var foreign: [EPC] = []
+        var unknown: [EPC] = []
+        var unregistered: [EPC] = []
+        for epc in epcs {
+            if let unit = try EventPlan.Unit(epc, state), !unit.state.withdrawn {
+                if unit.state.members.contains(member) {
+                    units.append(unit)
+                } else {
+                    foreign.append(epc)
+                }
+            } else if case .sscc = epc {
+                unknown.append(epc)
+            } else if try state.isRegistered(epc) {
+                unknown.append(epc)
+            } else {
+                unregistered.append(epc)
+            }
+        }
+        let late =
+            Self.sentence(foreign, "its holder has not shipped it to you")
+            + Self.sentence(unknown, "it was not commissioned or packed yet")
+        if try state.keepsFacts { missing += late } else { remarks += late }
+        remarks += Self.sentence(unregistered, "it is no registered pack or container")
+        return units
+    }
+
+    private static func sentence(_ epcs: [EPC], _ words: String) -> [String] {
+        guard let first = epcs.first else { return [] }
+        let more = epcs.count > 1 ? " (and \(epcs.count - 1) more)" : ""
+        return ["\(first.label.prefix(100))\(more): \(words)"]
+    }
+}
+
+extension EventEffect {
+    static let declared = EventEffect(.retracted, "it was declared an error, and does not count")
+}

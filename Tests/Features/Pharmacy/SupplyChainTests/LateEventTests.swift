@@ -1,0 +1,131 @@
+import Foundation
+import Identity
+import Testing
+
+@testable import NodeTestSupport
+
+/// Captured events that hold packs, arrive late or are taken back.
+@Suite(.features) struct LateEventTests {
+    @Test func eventsHaveTheirEffectWheneverTheyArrive() async throws {
+        try await TestNetwork.with(["Maker", "Pharmacy"]) { network in
+            let maker = try await network[0].enrol(.supplyChainOfficer)
+            let pharmacist = try await network[1].enrol(.pharmacist)
+            let product =
+                #"{"gtin":"\#(PackLedger.gtin)","name":"Insulin","minCelsius":2,"maxCelsius":8}"#
+            let registered = try await maker.post("/api/v1/packs/products", json: product)
+            try #require(registered.status == 200)
+            try await stolenAndDamagedPacksAreNotGenuine(maker)
+            try await newestFirstShipsAndADeclarationUndoes(maker, pharmacist)
+            try await aReadingConcernsWhatWasInsideThen(maker)
+            try await shippingExpiredPacksAsksFirst(maker)
+        }
+    }
+
+    private func stolenAndDamagedPacksAreNotGenuine(_ maker: TestPerson) async throws {
+        let packs = ["H1", "H2", "H3", "H4"]
+        func observed(_ pack: String, _ disposition: String, hour: Int = 1) -> String {
+            event("inspecting", hour, list([pack]) + #","disposition":"\#(disposition)""#)
+        }
+        let job = try await capture(
+            [
+                commissioning(packs), observed("H1", "stolen"), observed("H2", "damaged"),
+                observed("H3", "non_sellable_other"), observed("H4", "urn:example:odd"),
+            ], as: maker)
+        #expect(job.shows(#""appliedEvents":4"#, "marked as stolen", "is not understood"))
+        #expect(
+            try await verdicts(packs, maker) == ["stolen", "damaged", "quarantined", "genuine"])
+        try await capture(packs.map { observed($0, "active", hour: 2) }, as: maker)
+        #expect(try await verdicts(packs, maker) == ["stolen", "damaged", "genuine", "genuine"])
+    }
+
+    private func newestFirstShipsAndADeclarationUndoes(
+        _ maker: TestPerson, _ pharmacist: TestPerson
+    ) async throws {
+        let shipping = event("shipping", 2, #""epcList":["\#(box(1))"],\#(Self.destination)"#)
+        let wrong = event("destroying", 3, list(["N2"]))
+        let receipt = event("receiving", 3, #""epcList":["\#(box(1))"]"#)
+        #expect(try await capture([receipt], as: pharmacist).shows(#""waitingEvents":1"#))
+        try await capture(
+            [wrong, shipping, packing([epc("N1")], into: box(1), 1), commissioning(["N1", "N2"])],
+            as: maker)
+        try await pharmacist.wait("/api/v1/packs/stock", for: #""available":1"#)
+        #expect(try await verdicts(["N1", "N2"], maker) == ["genuine", "destroyed"])
+        let declaration =
+            String(wrong.dropLast())
+            + #","errorDeclaration":{"declarationTime":"2026-01-02T00:00:00Z"}}"#
+        #expect(try await capture([declaration], as: maker).shows(#""appliedEvents":1"#))
+        #expect(try await verdicts(["N2"], maker) == ["genuine"])
+    }
+
+    private func aReadingConcernsWhatWasInsideThen(_ maker: TestPerson) async throws {
+        let pallet = box(2)
+        let report = #"{"type":"Temperature","uom":"CEL","value":14,"time":"2026-01-01T03:00:00Z"}"#
+        let reading = event(
+            "sensor_reporting", 6,
+            #""epcList":["\#(pallet)"],"sensorElementList":[{"sensorReport":[\#(report)]}]"#)
+        try await capture(
+            [
+                commissioning(["R1", "R2", "R3"]), packing([epc("R1")], into: box(3), 1),
+                packing([box(3)], into: pallet, 2), packing([epc("R2")], into: pallet, 5),
+                packing([box(3)], into: pallet, 4, action: "DELETE"),
+            ], as: maker)
+        try await capture([reading], as: maker)
+        try await capture([packing([epc("R3")], into: box(3), 1)], as: maker)
+        let broken = "cold-chain-broken"
+        #expect(try await verdicts(["R1", "R2", "R3"], maker) == [broken, "genuine", broken])
+    }
+
+    private func shippingExpiredPacksAsksFirst(_ maker: TestPerson) async throws {
+        try await capture([commissioning(["X1"], expiry: "2025-12-31")], as: maker)
+        let fields = list(["X1"]) + "," + Self.destination
+        let asked = try await maker.post("/epcis/capture", json: event("shipping", 1, fields))
+        #expect(asked.shows(#""success":false"#, "1 expired pack", "urn:cairn:confirmed"))
+        let confirmed = event("shipping", 1, fields + #","urn:cairn:confirmed":true"#)
+        #expect(try await capture([confirmed], as: maker).shows("shipped 1 unit"))
+    }
+
+    private static let destination =
+        #""destinationList":[{"type":"owning_party","destination":"urn:cairn:member:Pharmacy"}]"#
+
+    private func epc(_ serial: String) -> String { "urn:epc:id:sgtin:9521234.054321.\(serial)" }
+    private func box(_ number: Int) -> String { "urn:epc:id:sscc:9521234.000000000\(number)" }
+    private func list(_ serials: [String]) -> String { #""epcList":\#(serials.map(epc))"# }
+
+    private func commissioning(_ serials: [String], expiry: String = "2099-01-31") -> String {
+        let lot = #""cbvmda:lotNumber":"\#(serials[0])","cbvmda:itemExpirationDate":"\#(expiry)""#
+        return event("commissioning", 0, list(serials) + #","ilmd":{\#(lot)}"#, action: "ADD")
+    }
+
+    private func packing(
+        _ children: [String], into parent: String, _ hour: Int, action: String = "ADD"
+    ) -> String {
+        event(
+            action == "ADD" ? "packing" : "unpacking", hour,
+            #""parentID":"\#(parent)","childEPCs":\#(children)"#, action: action)
+    }
+
+    private func event(_ step: String, _ hour: Int, _ rest: String, action: String = "OBSERVE")
+        -> String
+    {
+        let type = rest.contains("parentID") ? "AggregationEvent" : "ObjectEvent"
+        return #"{"type":"\#(type)","action":"\#(action)","bizStep":"\#(step)",\#(rest),"#
+            + #""eventTime":"2026-01-01T0\#(hour):00:00Z","eventTimeZoneOffset":"+00:00"}"#
+    }
+
+    @discardableResult
+    private func capture(_ events: [String], as person: TestPerson) async throws -> TestReply {
+        let body = "[\(events.joined(separator: ","))]"
+        let reply = try await person.post("/epcis/capture", json: body)
+        try #require(reply.shows(#""success":true"#), "\(reply.text)")
+        return reply
+    }
+
+    private func verdicts(_ serials: [String], _ person: TestPerson) async throws -> [String?] {
+        var found: [String?] = []
+        for serial in serials {
+            let body = #"{"code":"\#(epc(serial))"}"#
+            found.append(try await person.post("/api/v1/packs/verify", json: body).json.at("result"))
+        }
+        return found
+    }
+}
