@@ -34,7 +34,9 @@ package enum SupplyChainFeature: NodeFeature, ContractProvider {
 }
 
 extension SupplyChainFeature: StoreOwner {
-    package static let stores = [Catalogue.declaration, PendingEvents.declaration, WaitingEvents.declaration]
+    package static let stores = [
+        Catalogue.declaration, PendingEvents.declaration, WaitingEvents.declaration,
+    ]
 }
 
 extension SupplyChainFeature: NoticeKindProvider {

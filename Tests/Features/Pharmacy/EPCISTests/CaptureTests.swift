@@ -51,7 +51,9 @@ import Testing
         func admit(_ events: [EPCISEvent], behaviour: CaptureErrorBehaviour, by caller: Caller)
             -> [Int: EventEffect]
         {
-            events.firstIndex { $0.bizStep == "destroying" }.map { [$0: EventEffect(.refused, "it is not yours")] } ?? [:]
+            events.firstIndex { $0.bizStep == "destroying" }.map {
+                [$0: EventEffect(.refused, "it is not yours")]
+            } ?? [:]
         }
     }
 

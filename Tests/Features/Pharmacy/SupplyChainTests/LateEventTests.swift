@@ -124,7 +124,8 @@ import Testing
         var found: [String?] = []
         for serial in serials {
             let body = #"{"code":"\#(epc(serial))"}"#
-            found.append(try await person.post("/api/v1/packs/verify", json: body).json.at("result"))
+            found.append(
+                try await person.post("/api/v1/packs/verify", json: body).json.at("result"))
         }
         return found
     }

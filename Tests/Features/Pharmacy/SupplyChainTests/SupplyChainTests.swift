@@ -132,7 +132,8 @@ import Testing
                 event("packing", "ADD", #""parentID":"\#(sscc)","childEPCs":\#(epcs[..<2])"#),
             ]
             func shipping(_ party: String) -> String {
-                event("shipping", "OBSERVE", #""epcList":["\#(sscc)"],\#(to)"\#(party)"}]"#, hour: 1)
+                event(
+                    "shipping", "OBSERVE", #""epcList":["\#(sscc)"],\#(to)"\#(party)"}]"#, hour: 1)
             }
             try await maker.capture(
                 made + [shipping("urn:epc:id:pgln:9521234.99999")], fails: "GLN")
@@ -150,7 +151,8 @@ import Testing
                 event("receiving", "OBSERVE", #""epcList":["\#(sscc)","\#(foreign)"]"#, hour: 2),
                 event(
                     "sensor_reporting", "OBSERVE",
-                    #""epcList":["\#(epcs[1])","\#(epcs[2])"],"sensorElementList":[{\#(warm)}]"#, hour: 3),
+                    #""epcList":["\#(epcs[1])","\#(epcs[2])"],"sensorElementList":[{\#(warm)}]"#,
+                    hour: 3),
                 event("decommissioning", "DELETE", #""epcList":["\#(sscc)"]"#, hour: 4),
             ])
             #expect(

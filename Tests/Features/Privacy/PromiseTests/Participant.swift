@@ -279,6 +279,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: ProfilesFeature.self, stores: ["packages", "profiles"]),
         .init(withoutPatientData: EPCISFeature.self),
         .init(
-            withoutPatientData: SupplyChainFeature.self, stores: ["pack-catalogue", "pack-events"]),
+            withoutPatientData: SupplyChainFeature.self,
+            stores: ["pack-catalogue", "pack-events", "pack-waiting"]),
     ]
 }

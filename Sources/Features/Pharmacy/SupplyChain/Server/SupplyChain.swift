@@ -151,7 +151,8 @@ extension SupplyChain: CaptureParticipant {
         guard events.allSatisfy({ $0.channel == name }), ledgers.admits(caller, to: name) else {
             let reason =
                 "\(EPCISEvent.channelKey) must name the same channel of this member in all events"
-            return Dictionary(uniqueKeysWithValues: events.indices.map { ($0, EventEffect(.refused, reason)) })
+            return Dictionary(
+                uniqueKeysWithValues: events.indices.map { ($0, EventEffect(.refused, reason)) })
         }
         // Two ledgers must not take the same serial number at once.
         let isExclusive = !ledgers.names.isEmpty && events.contains { $0.ilmd("lotNumber") != nil }

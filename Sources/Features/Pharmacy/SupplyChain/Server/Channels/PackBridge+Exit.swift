@@ -75,8 +75,8 @@ extension PackBridge {
         return units.map { (depth($0.token), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
     }
 
-    /// Withdraws units from the anchored state. Also reports those that were spoilt, dispensed or
-    /// destroyed in this node's later blocks, which main never anchored.
+    /// Withdraws units from the anchored state. Also reports those that were spoilt, held,
+    /// dispensed or destroyed in this node's later blocks, which main never anchored.
     func withdraw(_ tokens: [Identifier], at height: UInt64) async throws {
         var packs = WireWithdrawPacks()
         packs.proof = try proofs.anchored(channel, tokens.map(StateKey.pack), at: height).field
@@ -84,6 +84,7 @@ extension PackBridge {
         for token in tokens {
             guard let unit = try state.pack(token) else { continue }
             if unit.coldChainBroken { packs.spoilt += token.bytes }
+            if unit.isHeld, try Packs.keepsFacts(main.overlay) { packs.held += token.bytes }
             // A prescription is filled only after its pack's binding is anchored.
             if unit.status == .dispensed, unit.fill.isEmpty { packs.dispensed += token.bytes }
             if unit.status == .destroyed { packs.destroyed += token.bytes }

@@ -150,7 +150,8 @@ struct CapturePlan {
             matching: [("EQ_type", "Temperature"), ("GE_eventTime", Instant.format(sinceMs))],
             limit: .max)
         let stored = try await service.standing(found.filter { $0.channel == service.ledger.name })
-        let readings = (stored.map(EventMeaning.init) + items.filter { !$0.isRetraction }.map(\.meaning))
+        let readings =
+            (stored.map(EventMeaning.init) + items.filter { !$0.isRetraction }.map(\.meaning))
             .map(\.readingsOnly).filter { !$0.acts.isEmpty && !plan.retracted.contains($0.key) }
         guard !readings.isEmpty else { return }
         let touched = try surroundings(of: changes.flatMap { try units(of: $0) }.map(\.token))
@@ -204,7 +205,9 @@ struct CapturePlan {
     }
 
     private func effect(ofRetraction item: Item) -> EventEffect {
-        if item.hasSteps { return EventEffect(.applied, "the packs are as they would be without it") }
+        if item.hasSteps {
+            return EventEffect(.applied, "the packs are as they would be without it")
+        }
         return EventEffect(
             .noEffect,
             item.hasOriginal

@@ -139,7 +139,9 @@ struct EventMeaning: Sendable {
         var said = Set(event.persistentDispositions("set"))
         if let disposition = event.disposition { said.insert(disposition) }
         // It is the label that becomes inactive.
-        if isDecommissioning || acts.contains(where: { $0.kind == .dispense }) { said.remove("inactive") }
+        if isDecommissioning || acts.contains(where: { $0.kind == .dispense }) {
+            said.remove("inactive")
+        }
         if said.contains("stolen") || said.contains("damaged") {
             let hold: WirePackHold = said.contains("stolen") ? .stolen : .damaged
             acts.append(Act(kind: .hold, epcs: epcs, hold: hold))

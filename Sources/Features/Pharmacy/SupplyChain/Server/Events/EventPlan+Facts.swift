@@ -7,11 +7,24 @@ import SwiftProtobuf
 /// Records what happened to packs and containers as dated facts, and takes facts back.
 extension EventPlan {
     mutating func perform(_ act: EventMeaning.Act, of meaning: EventMeaning) async throws {
-        var units = try reachable(act.epcs, for: act.kind).filter {
-            $0.isPack || !act.sparesContainers
+        var units = try known(act.epcs)
+        if act.sparesContainers {
+            // A system may also decommission what was handed over on prescription.
+            units = try units.filter { try $0.isPack && !service.isHandedOver($0.token, $0.state) }
         }
-        // A system may decommission what was handed over on prescription.
-        if act.sparesContainers { units = try units.filter { try !service.isHandedOver($0.token, $0.state) } }
+        guard try isDated, !isStrict || act.kind == .warm else {
+            return try await perform(act, of: meaning, on: units)
+        }
+        // The units of other members must not hold up this member's own.
+        let own = units.filter { $0.state.members.contains(member) }
+        let foreign = units.filter { !$0.state.members.contains(member) }
+        try await perform(act, of: meaning, on: own)
+        try await perform(act, of: meaning, on: foreign)
+    }
+
+    private mutating func perform(
+        _ act: EventMeaning.Act, of meaning: EventMeaning, on units: [Unit]
+    ) async throws {
         guard !units.isEmpty else { return }
         try prepare(act.kind)
         try requireNotHandedOver(units, for: act.kind)
@@ -28,8 +41,8 @@ extension EventPlan {
                 record.newContainer = name.bytes.field
                 record.fact.subject = PackToken.container(name).bytes.field
             } else {
-                guard let known = try reachable([container], for: act.kind).first else { return }
-                record.fact.subject = known.token.bytes.field
+                guard let parent = try known([container]).first else { return }
+                record.fact.subject = parent.token.bytes.field
             }
         }
         switch act.kind {
@@ -39,24 +52,27 @@ extension EventPlan {
         }
         if act.kind == .receive {
             let contents = try state.contents(of: units.map(\.token))
-            receivedLots.formUnion(contents.compactMap { Identifier($0.1.lot) })
+            let held = contents.filter { Identifier($0.1.holder) == member }
+            receivedLots.formUnion(held.compactMap { Identifier($0.1.lot) })
         }
     }
 
     mutating func retract(_ meaning: EventMeaning) async throws {
         for act in meaning.acts.reversed() {
             if try act.epcs.contains(where: state.isRegistered) { try requireRole(for: act.kind) }
-            let known = try units(act.epcs)
-            guard !known.isEmpty else { continue }
+            let listed = try units(act.epcs)
+            guard !listed.isEmpty else { continue }
             try requireDated("a correction")
             let id = meaning.id(of: act)
-            let outcomes = try state.outcomes(of: id, by: member, on: known.map(\.token))
-            let affected = zip(known, outcomes).filter { $0.1 != .absent && $0.1 != .retracted }
+            let outcomes = try state.outcomes(of: id, by: member, on: listed.map(\.token))
+            let affected = zip(listed, outcomes).filter { $0.1 != .absent && $0.1 != .retracted }
                 .map(\.0)
             guard !affected.isEmpty else { continue }
             try prepare(act.kind)
             if act.kind == .receive,
-                try state.contents(of: affected.map(\.token)).contains(where: { try service.isHandedOver($0.0, $0.1) })
+                try state.contents(of: affected.map(\.token)).contains(where: {
+                    try service.isHandedOver($0.0, $0.1)
+                })
             {
                 throw Refused(reason: "one of its packs was handed over on prescription since")
             }
@@ -74,9 +90,9 @@ extension EventPlan {
         guard try isDated else { return try addUndated(record, on: units) }
         var record = record
         record.units = units.map(\.token).packed.field
-        do { try add { $0.record = record } } catch let refused as Refused
-            where !isStrict && [.packSignedFor, .packNotHeld].contains(refused.cause)
-        {
+        let passing: [RefusalReason?] = [.packSignedFor, .packNotHeld, .packNotShipped]
+        do { try add { $0.record = record } } catch let refused as Refused {
+            guard !record.strict, passing.contains(refused.cause) else { throw refused }
             if [.dispense, .destroy].contains(record.fact.kind), refused.cause == .packSignedFor {
                 // Two members claim the pack, so neither may hand it out.
                 record.fact.kind = .hold
@@ -84,26 +100,21 @@ extension EventPlan {
                 try add { $0.record = record }
             }
             awaited.obstacle = refused.reason
-            for unit in units { awaited.add(unit.token, try state.pack(unit.token)) }
+            var tokens = units.map(\.token)
+            if record.fact.kind == .pack { tokens += [Identifier](packed: record.fact.subject) }
+            for token in tokens { awaited.add(token, try state.pack(token)) }
         }
     }
 
-    /// The units about which this member can record facts. The event waits for the others.
-    private mutating func reachable(_ epcs: [EPC], for kind: WirePackFact.Kind) throws -> [Unit] {
-        let known = try units(epcs).filter { !$0.state.withdrawn }
-        guard try isDated, !isStrict || kind == .warm else { return known }
-        let own = known.filter { $0.state.members.contains(member) }
-        guard own.count < epcs.count else { return own }
-        let reached = Set(own.map(\.epc))
-        let foreign = Dictionary(known.map { ($0.epc, $0) }) { first, _ in first }
-        for epc in epcs where !reached.contains(epc) {
-            if let unit = foreign[epc] {
-                awaited.add(unit.token, unit.state)
-            } else {
-                awaited.add(unknown: epc, isRegistered: try state.isRegistered(epc))
-            }
+    /// The units that are on the ledger. The event waits for the others.
+    private mutating func known(_ epcs: [EPC]) throws -> [Unit] {
+        let found = try units(epcs).filter { !$0.state.withdrawn }
+        guard found.count < epcs.count else { return found }
+        let present = Set(found.map(\.epc))
+        for epc in epcs where !present.contains(epc) {
+            awaited.add(unknown: epc, isRegistered: try state.isRegistered(epc))
         }
-        return own
+        return found
     }
 
     private func requireRole(for kind: WirePackFact.Kind) throws {
@@ -155,7 +166,8 @@ extension EventPlan {
         case .pack:
             try add(units.filter { $0.state.parent != fact.subject }) {
                 $0.aggregate.isContainer = !record.newContainer.isEmpty
-                $0.aggregate.parent = record.newContainer.isEmpty ? fact.subject : record.newContainer
+                $0.aggregate.parent =
+                    record.newContainer.isEmpty ? fact.subject : record.newContainer
                 $0.aggregate.units = $1
             }
         case .unpack:
@@ -174,9 +186,12 @@ extension EventPlan {
         case .dispense: try add(units) { $0.dispense = $1 }
         case .undo: try add(units) { $0.undoDispense = $1 }
         case .destroy:
-            let left = units.filter { isStrict ? $0.state.status != .destroyed : $0.state.status == .active }
+            let left = units.filter {
+                isStrict ? $0.state.status != .destroyed : $0.state.status == .active
+            }
             try add(left) { $0.destroy = $1 }
-        case .cancel: try add(units.filter { !$0.state.shipment.isEmpty }) { $0.cancelShipping = $1 }
+        case .cancel:
+            try add(units.filter { !$0.state.shipment.isEmpty }) { $0.cancelShipping = $1 }
         case .release: break
         default: try requireDated("a hold")
         }

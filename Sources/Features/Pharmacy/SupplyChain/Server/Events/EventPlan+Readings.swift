@@ -34,11 +34,25 @@ extension EventPlan {
             try requirePlausible(outside, for: product, in: event)
             var excursion = record
             excursion.fact.subject = token.bytes.field
-            excursion.fact.spans = outside.sorted { $0.startMs < $1.startMs }.flatMap {
-                [UInt64(clamping: $0.startMs), UInt64(clamping: $0.timeMs)]
-            }
+            excursion.fact.spans = Self.spans(of: outside)
             try add(excursion, on: units)
         }
+    }
+
+    /// The start and end of each reading. Beyond `Packs.spansMax`, the closest ones are joined.
+    private static func spans(of readings: [SensorReading]) -> [UInt64] {
+        let sorted = readings.sorted { $0.startMs < $1.startMs }
+        guard let first = sorted.first else { return [] }
+        var gaps: [(fromMs: Int64, toMs: Int64)] = []
+        var endMs = first.timeMs
+        for reading in sorted {
+            if reading.startMs > endMs { gaps.append((fromMs: endMs, toMs: reading.startMs)) }
+            endMs = max(endMs, reading.timeMs)
+        }
+        gaps.sort { $0.toMs - $0.fromMs > $1.toMs - $1.fromMs }
+        var bounds = [first.startMs, endMs]
+        for gap in gaps.prefix(Packs.spansMax - 1) { bounds += [gap.fromMs, gap.toMs] }
+        return bounds.sorted().map { UInt64(clamping: $0) }
     }
 
     /// An excursion that rests only on implausible readings needs a confirmation.

@@ -72,7 +72,7 @@ struct EventPlan {
     var member: Identifier { service.member }
 
     /// Whether its ledger takes dated facts. Until then, steps count in the order of their arrival.
-    var isDated: Bool { get throws { try state.keepsFacts } }
+    var isDated: Bool { get throws { try Packs.keepsFacts(state) } }
 
     /// Adds all steps of an event, or none.
     ///
@@ -198,10 +198,6 @@ extension EventPlan.Unit {
 }
 
 extension StateOverlay {
-    var keepsFacts: Bool {
-        get throws { try ContractVersions.isActive(Packs.name.rawValue, Packs.factsVersion, self) }
-    }
-
     /// Whether an identifier is the serial number of a registered product.
     func isRegistered(_ epc: EPC) throws -> Bool {
         guard case .sgtin(let gtin, _) = epc else { return false }

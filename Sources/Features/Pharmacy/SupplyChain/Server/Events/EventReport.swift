@@ -39,7 +39,9 @@ struct EventReport {
     /// - Parameter isUndated: whether it had its effect before the ledger kept dated facts.
     func effect(isUndated: Bool) -> EventEffect {
         var done = done
-        if isUndated, done.isEmpty { done = ["it counted when it arrived, and cannot be corrected"] }
+        if isUndated, done.isEmpty {
+            done = ["it counted when it arrived, and cannot be corrected"]
+        }
         let result: EventEffect.Result =
             !missing.isEmpty ? .waiting : done.isEmpty ? .noEffect : .applied
         var seen = Set<String>()
@@ -72,11 +74,12 @@ struct EventReport {
     }
 
     private mutating func add(_ act: EventMeaning.Act, id: Identifier) throws {
-        let units = try own(act.epcs).filter { $0.isPack || !act.sparesContainers }
+        let units = try known(act.epcs).filter { $0.isPack || !act.sparesContainers }
         guard !units.isEmpty else { return }
-        if let container = act.container, try own([container]).isEmpty { return }
+        if let container = act.container, try known([container]).isEmpty { return }
         var applied = 0
         var idle: [String] = []
+        var foreign: [EPC] = []
         let before = inert.count
         for (unit, outcome) in zip(
             units, try state.outcomes(of: id, by: member, on: units.map(\.token)))
@@ -86,12 +89,14 @@ struct EventReport {
             case .already, .retracted: idle.append("\(unit.epc.label): it already was as it says")
             case .absent where act.kind == .warm:
                 idle.append("no reading left the range of a pack that was there at its time")
+            case .absent where !unit.state.members.contains(member): foreign.append(unit.epc)
             case .absent: lacksFacts = lacksFacts || act.kind != .release
             case .inert(let reason):
-                let words = "\(unit.epc.label): at that time, \(Packs.explain(reason) ?? "\(reason)")"
-                // No missing event explains these, since a reading may follow a hand-over, and a
-                // decommissioning a sale.
-                if act.kind == .warm
+                let words =
+                    "\(unit.epc.label): at that time, \(Packs.explain(reason) ?? "\(reason)")"
+                // No missing event explains these, since a reading may follow a hand-over, a release
+                // a theft, and a decommissioning a sale.
+                if act.kind == .warm || act.kind == .release
                     || act.kind == .destroy && act.sparesContainers && reason == .packDispensed
                 {
                     idle.append(words)
@@ -102,25 +107,21 @@ struct EventReport {
             }
         }
         remarks += idle.prefix(1)
+        try miss(foreign, "its holder has not shipped it to you")
         guard applied > 0, let verb = Self.verbs[act.kind] ?? Self.holdVerbs[act.hold] else {
             return
         }
         done.append("\(verb) \(Counted.text(applied, "unit"))")
     }
 
-    /// The units that this member holds, held or awaits. Says what is the matter with the others.
-    private mutating func own(_ epcs: [EPC]) throws -> [EventPlan.Unit] {
+    /// The units that are on the ledger. Says what is the matter with the others.
+    private mutating func known(_ epcs: [EPC]) throws -> [EventPlan.Unit] {
         var units: [EventPlan.Unit] = []
-        var foreign: [EPC] = []
         var unknown: [EPC] = []
         var unregistered: [EPC] = []
         for epc in epcs {
             if let unit = try EventPlan.Unit(epc, state), !unit.state.withdrawn {
-                if unit.state.members.contains(member) {
-                    units.append(unit)
-                } else {
-                    foreign.append(epc)
-                }
+                units.append(unit)
             } else if case .sscc = epc {
                 unknown.append(epc)
             } else if try state.isRegistered(epc) {
@@ -129,12 +130,18 @@ struct EventReport {
                 unregistered.append(epc)
             }
         }
-        let late =
-            Self.sentence(foreign, "its holder has not shipped it to you")
-            + Self.sentence(unknown, "it was not commissioned or packed yet")
-        if try state.keepsFacts { missing += late } else { remarks += late }
+        try miss(unknown, "it was not commissioned or packed yet")
         remarks += Self.sentence(unregistered, "it is no registered pack or container")
         return units
+    }
+
+    /// Nothing waits on a ledger without dated facts.
+    private mutating func miss(_ epcs: [EPC], _ words: String) throws {
+        if try Packs.keepsFacts(state) {
+            missing += Self.sentence(epcs, words)
+        } else {
+            remarks += Self.sentence(epcs, words)
+        }
     }
 
     private static func sentence(_ epcs: [EPC], _ words: String) -> [String] {

@@ -180,6 +180,8 @@ extension SupplyChain {
 
     /// The waiting events of its ledger for which something has changed.
     func dueEvents(in state: StateOverlay) throws -> [WaitingEvents.Entry] {
-        try waiting.all().filter { try $0.ledger == ledger.name && $0.awaited.hasChanged(in: state) }
+        try waiting.all().filter {
+            try $0.ledger == ledger.name && $0.awaited.hasChanged(in: state)
+        }
     }
 }
