@@ -52,7 +52,9 @@ import Testing
             site.renew()
             try await takeFromASignedCase(site)
             site.renew()
-            try await writeOffASignedPack(site)
+            try await useUpASignedPack(site, .destroy)
+            site.renew()
+            try await useUpASignedPack(site, .dispense)
             site.renew()
             try await dispenseBeforeTheReleaseArrives(site)
             site.renew()
@@ -76,8 +78,8 @@ import Testing
         try await site.require(Self.shipped + [late])
     }
 
-    private func writeOffASignedPack(_ site: PackSite) async throws {
-        let late = PackEvent(day: 3, by: 0, .destroy, [1])
+    private func useUpASignedPack(_ site: PackSite, _ act: PackEvent.Act) async throws {
+        let late = PackEvent(day: 3, by: 0, act, [1])
         for document in [Self.shipped, [Self.receipt], [late]] { try await site.capture(document) }
         let meanwhile = PackEvent(day: 8, by: 1, .hold(.quarantined), [1])
         try await site.require(Self.shipped + [Self.receipt, meanwhile], waits: true)

@@ -182,9 +182,11 @@ struct SupplyHistory: CustomStringConvertible {
             // A new container belongs to the member whose packing arrives first.
             return events.first(where: { $0.act == later.act })?.member != later.member
         case .measure:
-            // A reading is judged for the products that its member can see in the container.
+            // A reading is judged for the products that its member can see in the container. After
+            // a return, its own events decide whether the other member's packings count.
+            guard later.units.contains(where: PackModel.containers.contains) else { return false }
             return earlier.member != later.member
-                && later.units.contains(where: PackModel.containers.contains)
+                || events.contains { $0.act == .ship && $0.member == 1 && $0.day < later.day }
         default: return false
         }
     }
