@@ -94,8 +94,8 @@ struct EventReport {
             case .inert(let reason):
                 let words =
                     "\(unit.epc.label): at that time, \(Packs.explain(reason) ?? "\(reason)")"
-                // No missing event explains these, since a reading may follow a hand-over, a release
-                // a theft, and a decommissioning a sale.
+                // No missing event explains these, since a reading may follow a hand-over, a
+                // release a theft, and a decommissioning a sale.
                 if act.kind == .warm || act.kind == .release
                     || act.kind == .destroy && act.sparesContainers && reason == .packDispensed
                 {
