@@ -87,7 +87,7 @@ extension SupplyChain {
         return lines.sorted { $0.shippedAt < $1.shippedAt }
     }
 
-    /// Asks for a confirmation if a pack that is on its way here is on hold, or was too warm or cold.
+    /// Asks for a confirmation if an arriving pack is on hold, or has a broken cold chain.
     func requireFit(arriving units: [EventPlan.Unit]) async throws {
         let arriving = units.filter { Identifier($0.state.recipient) == member }
         let unfit = try await contents(of: arriving).filter { !$0.faults.isEmpty }

@@ -43,9 +43,9 @@ extension PackPages {
         let code = try call.packCode()
         var lines = [EventLine]()
         var problem = String?.none
-        do { lines = try await node.supplyChain.listedEvents(about: code) } catch let error
-            as NodeError where error.code == .badRequest
-        {
+        do {
+            lines = try await node.supplyChain.listedEvents(about: code)
+        } catch let error as NodeError where error.code == .badRequest {
             problem = error.message
         }
         let rows = lines.map { Self.cells(of: $0, about: code) }
