@@ -10,7 +10,7 @@ KNOWN = {
     "access": 1, "approvals": 1, "basis": 1, "bridges": 1,
     "channels": 1, "claims": 2, "crossborder": 1, "emergency": 1,
     "erasure": 1,
-    "members": 7, "packs": 2, "people": 5, "prescriptions": 2, "records": 4, "release": 1,
+    "members": 7, "packs": 3, "people": 5, "prescriptions": 2, "records": 4, "release": 1,
     "programs": 1, "settings": 1, "sharing": 1, "studies": 2}
 BEFORE = ("members", "people", "records")
 CONTRACTS_MAX, ACTIVATIONS_MAX = 64, 1_000

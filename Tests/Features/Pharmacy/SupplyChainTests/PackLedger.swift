@@ -26,6 +26,21 @@ struct PackLedger {
         try #require(try apply(by: 0) { $0.register = product } == nil)
     }
 
+    mutating func activateFacts() {
+        state.set(.contracts, Self.versions)
+    }
+
+    /// A table in which all versions of the contract are active.
+    static var versions: WireContractsState {
+        var row = WireActiveContract()
+        row.name = Packs.name.rawValue
+        row.oldest = 1
+        row.newest = Packs.factsVersion
+        var table = WireContractsState()
+        table.contracts = [row]
+        return table
+    }
+
     /// - Returns: why the step was refused.
     @discardableResult
     mutating func apply(by member: Int, _ fill: (inout WirePackStep) -> Void) throws
@@ -80,24 +95,26 @@ struct PackLedger {
                 #expect(!above.prefix(units.count).contains(token))
             }
             guard let id = Identifier(unit.shipment) else { continue }
-            let travelling = units.values.count { $0.shipment == unit.shipment }
+            let travelling = units.values.count { $0.shipment == unit.shipment && !$0.withdrawn }
             #expect(try state.shipment(id)?.units == Int64(travelling))
         }
         for lot in lots {
-            let packs = units.values.filter { Identifier($0.lot) == lot }
+            let packs = units.values.filter { Identifier($0.lot) == lot && !$0.withdrawn }
             for member in PackLedger.members {
                 let own = packs.filter { Identifier($0.holder) == member }
                 let shelved = own.filter { $0.status == .active && $0.recipient.isEmpty }
+                let free = shelved.filter { !$0.isHeld }
                 let kept = try state.holding(lot, of: member) ?? WireLotHolding()
                 let counters = [
                     kept.available, kept.coldChainBroken, kept.outgoing, kept.dispensed,
-                    kept.destroyed, kept.incoming,
+                    kept.destroyed, kept.incoming, kept.held,
                 ]
                 let counted = [
-                    shelved.count { !$0.coldChainBroken }, shelved.count { $0.coldChainBroken },
+                    free.count { !$0.coldChainBroken }, free.count { $0.coldChainBroken },
                     own.count { !$0.recipient.isEmpty }, own.count { $0.status == .dispensed },
                     own.count { $0.status == .destroyed },
                     packs.count { Identifier($0.recipient) == member },
+                    shelved.count - free.count,
                 ]
                 #expect(counters.map(Int.init) == counted)
             }

@@ -5,12 +5,7 @@ import LedgerCore
 /// contents always have the same holder and shipment.
 extension PackChange {
     func requireInStock(_ token: Identifier, _ unit: WirePackState) throws {
-        guard unit.away.isEmpty else { throw PackRefusal(.packElsewhere, token) }
-        guard unit.status == .active else {
-            throw PackRefusal(unit.status == .dispensed ? .packDispensed : .packDestroyed, token)
-        }
-        guard Identifier(unit.holder) == member else { throw PackRefusal(.packNotHeld, token) }
-        guard unit.shipment.isEmpty else { throw PackRefusal(.packInTransit, token) }
+        if let reason = unit.stockRefusal(for: member) { throw PackRefusal(reason, token) }
     }
 
     /// Changes units with all their contents.
@@ -35,7 +30,7 @@ extension PackChange {
     }
 
     /// Reading so many entries of a container's list counts as much as writing one unit.
-    private static let childrenPerUnit = 8
+    static let childrenPerUnit = 8
 
     mutating func aggregate(_ packing: WireAggregatePacks, _ state: inout StateOverlay) throws {
         let named = try token(packing.parent)
@@ -65,7 +60,7 @@ extension PackChange {
             guard !above.contains(token) else { throw PackRefusal(.packInItself, token) }
             var unit = old
             unit.parent = parentToken.bytes.field
-            unit.containers = remember(unit.parent, in: unit.containers).field
+            unit.containers = Self.remember(unit.parent, in: unit.containers).field
             try write(token, unit, was: old, &state)
             if listed.insert(token).inserted { children.append(token) }
         }
@@ -89,7 +84,7 @@ extension PackChange {
             var unit = try state.known(token)
             guard unit.parent == unpacking.parent else { continue }
             unit.parent = [UInt8]().field
-            store(token, unit, &state)
+            try store(token, unit, &state)
         }
         var parent = old
         let gone = Set(taken)
@@ -123,7 +118,7 @@ extension PackChange {
                 throw PackRefusal(.packNotShipped, token)
             }
             unit.receivedMs = change.timeMs
-            unit.formerHolders = change.remember(unit.holder, in: unit.formerHolders).field
+            unit.formerHolders = Self.remember(unit.holder, in: unit.formerHolders).field
             unit.holder = unit.recipient
             unit.shipment = [UInt8]().field
             unit.recipient = [UInt8]().field
@@ -210,27 +205,5 @@ extension PackChange {
             spoilt.append(token)
         }
         try spoil(spoilt, &state)
-    }
-
-    /// Breaks the cold chain of packs, also on the ledgers to which they have gone.
-    mutating func spoil(_ packs: [Identifier], _ state: inout StateOverlay) throws {
-        var gone: [String: [Identifier]] = [:]
-        for token in packs {
-            guard let old = try state.pack(token), !old.coldChainBroken else { continue }
-            var unit = old
-            unit.coldChainBroken = true
-            try count(old, -1, state)
-            try count(unit, 1, state)
-            store(token, unit, &state)
-            if !unit.away.isEmpty { gone[channel?.name ?? unit.away, default: []].append(token) }
-        }
-        for (name, tokens) in gone.sorted(by: { $0.key < $1.key }) {
-            for start in stride(from: 0, to: tokens.count, by: Packs.transferUnitsMax) {
-                var transfer = WirePackTransfer()
-                transfer.spoilt =
-                    Array(tokens[start...].prefix(Packs.transferUnitsMax)).packed.field
-                try enqueue(transfer, name, &state)
-            }
-        }
     }
 }

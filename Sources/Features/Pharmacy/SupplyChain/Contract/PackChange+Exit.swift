@@ -61,14 +61,18 @@ extension PackChange {
         let spoilt = Set([Identifier](packed: packs.spoilt))
         let dispensed = Set([Identifier](packed: packs.dispensed))
         let destroyed = Set([Identifier](packed: packs.destroyed))
+        let held = Set([Identifier](packed: packs.held))
         let units = try entries.keys.map { key in
             guard let token = key.packToken,
                 var unit = try entries.value(key, as: WirePackState.self)
             else { throw PackRefusal(.packUnknown) }
+            // Older programs cannot decode such a state.
+            guard keepsFacts || !unit.needsFacts else { throw PackRefusal(.proofInvalid) }
             // Its holder could have unbound it in the channel too.
             if !unit.fill.isEmpty { unit.status = .active }
             guard unit.canExit(with: member) else { throw PackRefusal(.packNotHeld, token) }
             if spoilt.contains(token) { unit.coldChainBroken = true }
+            if held.contains(token) { unit.hold.raise(to: .quarantined) }
             if dispensed.contains(token) { unit.status = .dispensed }
             if destroyed.contains(token) { unit.status = .destroyed }
             return (token, unit)

@@ -75,6 +75,8 @@ extension PackChange {
         let destination = channel == nil ? name : Execution.main
         try move(roots, &state) { change, token, unit in
             try change.requireInStock(token, unit)
+            if unit.withdrawn { throw PackRefusal(.packUnknown, token) }
+            if let reason = unit.hold.refusal { throw PackRefusal(reason, token) }
             unit.away = destination
             unit.statusMs = change.timeMs
         }
@@ -148,6 +150,9 @@ extension PackChange {
         guard entries.keys == [key],
             let transfer = try entries.value(key, as: WirePackTransfer.self)
         else { throw PackRefusal(.proofStale) }
+        // Older programs cannot decode such a transfer.
+        let needsFacts = !transfer.held.isEmpty || transfer.groups.contains { $0.state.needsFacts }
+        guard keepsFacts || !needsFacts else { throw PackRefusal(.proofInvalid) }
         link.received += 1
         state.set(.packLink(name), link)
         for copy in transfer.lots where channel != nil {
@@ -157,12 +162,22 @@ extension PackChange {
             state.set(.lot(try token(copy.token)), copy.lot)
         }
         try unlock(transfer.groups.flatMap(\.members), from: name, &state)
-        let spoilt = [Identifier](packed: transfer.spoilt)
-        try spend(spoilt.count)
-        // Accept a channel's spoilage report only for packs that have been in that channel.
-        try spoil(
-            spoilt.filter { try channel != nil || state.pack($0)?.channels.contains(name) == true },
-            &state)
+        let spoilt = try reported(transfer.spoilt, by: name, state)
+        try spoil(spoilt, &state)
+        for group in transfer.held {
+            let packs = try reported(group.units, by: name, state)
+            try hold(packs, as: group.state.hold, &state)
+        }
+    }
+
+    /// A channel's report counts only for packs that have been in that channel.
+    private mutating func reported(
+        _ field: some Sequence<UInt8>, by name: String, _ state: StateOverlay
+    ) throws -> [Identifier] {
+        let packs = [Identifier](packed: field)
+        try spend(packs.count)
+        guard channel == nil else { return packs }
+        return try packs.filter { try state.pack($0)?.channels.contains(name) == true }
     }
 
     /// Makes arriving units live, and packs them as they were. One to which the sender has no right
@@ -179,14 +194,14 @@ extension PackChange {
                 unit.away == source, unit.lot == sent.lot
             else { continue }
             if unit.holder != sent.holder {
-                unit.formerHolders = remember(unit.holder, in: unit.formerHolders).field
+                unit.formerHolders = Self.remember(unit.holder, in: unit.formerHolders).field
                 unit.holder = sent.holder
                 unit.receivedMs = unit.statusMs
             }
             // An exit also transfers the former holders, who can now report late temperatures only
             // here.
             for former in [Identifier](packed: sent.formerHolders).suffix(Self.historyMax) {
-                unit.formerHolders = remember(former.bytes, in: unit.formerHolders).field
+                unit.formerHolders = Self.remember(former.bytes, in: unit.formerHolders).field
                 unit.receivedMs = sent.receivedMs
             }
             unit.away = ""
@@ -195,6 +210,7 @@ extension PackChange {
             unit.status = sent.status
             unit.statusMs = sent.status == .active ? 0 : timeMs
             if sent.coldChainBroken { unit.coldChainBroken = true }
+            if !unit.lot.isEmpty { unit.hold.raise(to: sent.hold) }
             if !unit.channels.contains(source) { unit.channels.append(source) }
             try write(token, unit, was: nil, &state)
             if let parent = Identifier(sent.parent), parent != token, sent.status == .active {
@@ -241,12 +257,12 @@ extension PackChange {
             var unit = try state.known(child)
             guard unit.holder == parent.holder else { continue }
             unit.parent = token.bytes.field
-            unit.containers = remember(unit.parent, in: unit.containers).field
-            store(child, unit, &state)
+            unit.containers = Self.remember(unit.parent, in: unit.containers).field
+            try store(child, unit, &state)
             if !known.contains(child) { listed.append(child) }
         }
         parent.children = listed.packed.field
-        store(token, parent, &state)
+        try store(token, parent, &state)
     }
 }
 

@@ -1,11 +1,15 @@
 import Contracts
 import LedgerCore
+import SwiftProtobuf
 
-/// One step of a member in progress. Every pack is written through `write`, which keeps the
+/// One step of a member in progress. Every pack that changes is counted, which keeps the
 /// counters of holdings and shipments in step with it.
 struct PackChange {
     let member: Identifier
     let timeMs: UInt64
+    /// Whether `Packs.factsVersion` is active.
+    let keepsFacts: Bool
+    var history = PackHistory()
     /// Packs and containers that were read or written.
     var cost = 1
     /// The private channel on which it runs, and the step's token, which outsiders cannot guess.
@@ -20,9 +24,10 @@ struct PackChange {
     /// Former holders and containers that a pack remembers, for its journey.
     static let historyMax = 16
 
-    init(member: Identifier, timeMs: UInt64) {
+    init(member: Identifier, timeMs: UInt64, keepsFacts: Bool) {
         self.member = member
         self.timeMs = timeMs
+        self.keepsFacts = keepsFacts
     }
 
     mutating func apply(
@@ -50,6 +55,8 @@ struct PackChange {
             for pack in try tokens(packs) { try undoDispense(pack, fill: [], &state) }
         case .destroy(let units): try destroy(tokens(units), &state)
         case .breakColdChain(let excursion): try breakColdChain(excursion, &state)
+        case .record(let fact): try record(fact, &state)
+        case .uncommission(let packs): try uncommission(tokens(packs), &state)
         }
     }
 
@@ -67,7 +74,7 @@ struct PackChange {
     }
 
     /// A history with `entry` as its newest.
-    func remember(_ entry: some Sequence<UInt8>, in history: some Sequence<UInt8>) -> [UInt8] {
+    static func remember(_ entry: some Sequence<UInt8>, in history: some Sequence<UInt8>) -> [UInt8] {
         let others = [Identifier](packed: history).filter { $0 != Identifier(entry) }
         return Array(others.suffix(PackChange.historyMax - 1)).packed + entry
     }
@@ -84,11 +91,20 @@ struct PackChange {
         try spend(1)
         if let old { try count(old, -1, state) }
         try count(unit, 1, state)
-        store(token, unit, &state)
+        try store(token, unit, &state)
     }
 
-    /// Writes a unit without counting it.
-    func store(_ token: Identifier, _ unit: WirePackState, _ state: inout StateOverlay) {
+    /// Writes a unit that a step without a date has changed, without counting it.
+    mutating func store(_ token: Identifier, _ unit: WirePackState, _ state: inout StateOverlay)
+        throws
+    {
+        var unit = unit
+        if keepsFacts { try keepSnapshot(of: token, &unit, &state) }
+        put(token, unit, &state)
+    }
+
+    /// Writes a unit as it is.
+    func put(_ token: Identifier, _ unit: WirePackState, _ state: inout StateOverlay) {
         guard let salt = salt(token) else { return state.set(.pack(token), unit) }
         var unit = unit
         unit.salt = salt.bytes.field
@@ -97,13 +113,13 @@ struct PackChange {
 
     /// A proof on main shows the hashes of a channel's neighbouring entries. Without a salt,
     /// anybody could test guesses of a holder or a count against them.
-    private func salt(_ token: Identifier) -> Identifier? {
+    func salt(_ token: Identifier) -> Identifier? {
         channel.map { PackToken.hash("salt", $0.secret.bytes + token.bytes) }
     }
 
     /// Adds `packs` like `unit` to the counters. None can overflow: each counts state entries.
     mutating func count(_ unit: WirePackState, _ packs: Int64, _ state: StateOverlay) throws {
-        guard unit.away.isEmpty else { return }
+        guard unit.away.isEmpty, !unit.withdrawn else { return }
         let lot = Identifier(unit.lot)
         if let id = Identifier(unit.shipment) {
             var shipment = try shipments[id] ?? state.shipment(id) ?? WireShipmentState()
@@ -113,20 +129,32 @@ struct PackChange {
         }
         guard let lot, let holder = Identifier(unit.holder) else { return }
         if let recipient = Identifier(unit.recipient) {
-            try add(packs, \.incoming, Holding(lot: lot, member: recipient), state)
+            try addToHolding(packs, \.incoming, Holding(lot: lot, member: recipient), state)
         }
         let counter: WritableKeyPath<WireLotHolding, Int64> =
             switch unit.status {
             case .dispensed: \.dispensed
             case .destroyed: \.destroyed
             case _ where !unit.recipient.isEmpty: \.outgoing
+            case _ where unit.isHeld: \.held
             case _ where unit.coldChainBroken: \.coldChainBroken
             default: \.available
             }
-        try add(packs, counter, Holding(lot: lot, member: holder), state)
+        try addToHolding(packs, counter, Holding(lot: lot, member: holder), state)
     }
 
-    private mutating func add(
+    /// Completes the shipment of a unit that was just counted, if it is new.
+    mutating func describeShipment(of unit: WirePackState, atMs: UInt64) {
+        guard let id = Identifier(unit.shipment), var shipment = shipments[id],
+            shipment.sender.isEmpty
+        else { return }
+        shipment.sender = unit.holder
+        shipment.recipient = unit.recipient
+        shipment.atMs = atMs
+        shipments[id] = shipment
+    }
+
+    private mutating func addToHolding(
         _ packs: Int64, _ counter: WritableKeyPath<WireLotHolding, Int64>, _ key: Holding,
         _ state: StateOverlay
     ) throws {
@@ -196,15 +224,45 @@ struct PackChange {
         var added: Int64 = 0
         for serial in serials {
             let token = PackToken.pack(product, serial)
-            if let known = try state.pack(token) {
-                guard known.lot == unit.lot else { throw PackRefusal(.serialTaken, token) }
+            if var known = try state.pack(token) {
+                guard known.withdrawn else {
+                    guard known.lot == unit.lot else { throw PackRefusal(.serialTaken, token) }
+                    continue
+                }
+                known.withdrawn = false
+                known.lot = unit.lot
+                try count(known, 1, state)
+                describeShipment(of: known, atMs: timeMs)
+                put(token, known, &state)
             } else {
                 if channel != nil { unit.origin = serial.bytes.field }
-                store(token, unit, &state)
+                put(token, unit, &state)
                 added += 1
             }
         }
         try count(unit, added, state)
+    }
+
+    /// Takes back a commissioning that was a mistake. The packs keep their facts, for the case that
+    /// they are commissioned again.
+    private mutating func uncommission(_ packs: [Identifier], _ state: inout StateOverlay) throws {
+        try spend(packs.count)
+        for pack in packs {
+            var unit = try state.known(pack)
+            guard let lot = try state.lot(unit.lot) else {
+                throw PackRefusal(.packIsContainer, pack)
+            }
+            try requireOwner(of: token(lot.product), state)
+            // Another ledger would keep its copy.
+            guard unit.away.isEmpty, unit.channels.isEmpty else {
+                throw PackRefusal(.packElsewhere, pack)
+            }
+            guard Identifier(unit.holder) == member else { throw PackRefusal(.packSignedFor, pack) }
+            guard unit.status != .dispensed else { throw PackRefusal(.packDispensed, pack) }
+            try count(unit, -1, state)
+            unit.withdrawn = true
+            put(pack, unit, &state)
+        }
     }
 
     private func recall(_ lotToken: Identifier, _ state: inout StateOverlay) throws {

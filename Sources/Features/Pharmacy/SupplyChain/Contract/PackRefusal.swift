@@ -28,6 +28,8 @@ extension RefusalReason {
     package static let packDamaged = RefusalReason("pack-damaged")
     package static let packQuarantined = RefusalReason("pack-quarantined")
     package static let packSignedFor = RefusalReason("pack-signed-for")
+    package static let packSettled = RefusalReason("pack-settled")
+    package static let packInFuture = RefusalReason("pack-in-future")
     package static let packNotHeld = RefusalReason("pack-not-held")
     package static let packInTransit = RefusalReason("pack-in-transit")
     package static let packNotShipped = RefusalReason("pack-not-shipped")
@@ -67,6 +69,8 @@ extension Packs {
         .packDamaged: "the pack was reported damaged",
         .packQuarantined: "the pack is in quarantine",
         .packSignedFor: "another member has signed for it, and must correct its receipt first",
+        .packSettled: "a later step, such as a prescription's, has settled where it was then",
+        .packInFuture: "the time is more than a day ahead",
         .packNotHeld: "another member holds it; it must be shipped to you and received first",
         .packInTransit: "it is in transit; the shipment must be received or cancelled first",
         .packNotShipped: "its holder has not shipped it to you",

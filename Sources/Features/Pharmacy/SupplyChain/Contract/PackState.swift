@@ -107,6 +107,8 @@ extension StateKey {
     package static func lot(_ token: Identifier) -> StateKey { packs("l", token.bytes) }
     /// The `WirePackState` of a pack or a container.
     package static func pack(_ token: Identifier) -> StateKey { packs("p", token.bytes) }
+    /// A `WirePackFact`, by its hash.
+    static func packFact(_ id: Identifier) -> StateKey { packs("f", id.bytes) }
     /// That a step was applied, by `PackToken.step`.
     package static func packStep(_ token: Identifier) -> StateKey { packs("o", token.bytes) }
 
@@ -235,7 +237,7 @@ extension WirePackState {
 
     /// Whether a member may take it out of a frozen channel. What was dispensed or destroyed stays.
     package func canExit(with member: Identifier) -> Bool {
-        away.isEmpty && status == .active && Identifier(holder) == member
+        away.isEmpty && status == .active && !withdrawn && Identifier(holder) == member
     }
 
     /// Entries in its list of contents, also of those that have left it.

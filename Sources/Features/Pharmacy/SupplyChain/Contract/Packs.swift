@@ -17,6 +17,11 @@ package enum Packs: LedgerContract {
 
     /// How long a dispense can be undone, in ms: the 10 days of Regulation (EU) 2016/161.
     package static let undoMs = Duration.days(10).ms
+    /// How far the clocks of members may differ, in ms: a fact may be dated so far ahead, and a
+    /// receipt so long before its shipping. It covers a wrong time zone.
+    package static let skewMs = Duration.days(1).ms
+    /// Times outside a storage range in one fact, at up to 12 bytes each.
+    package static let spansMax = 1_000
     /// Packs and containers that one command may touch: a full pallet, in about a second.
     package static let unitsMax = 50_000
     /// Entries in one container's list, which is read whenever the container moves.
@@ -42,6 +47,10 @@ package enum Packs: LedgerContract {
         {
             throw Refusal(.malformed)
         }
+        // Older programs refuse the whole command, because they cannot decode it.
+        if command.steps.contains(where: needsFacts), try !keepsFacts(state) {
+            throw Refusal(.malformed)
+        }
         var cost = 0
         for step in command.steps {
             cost += try refusing {
@@ -50,6 +59,19 @@ package enum Packs: LedgerContract {
                     state: &state)
             }
             guard cost <= unitsMax else { throw Refusal(.packsTooMany) }
+        }
+    }
+
+    /// Whether `factsVersion` is active.
+    package static func keepsFacts(_ state: StateOverlay) throws -> Bool {
+        try ContractVersions.isActive(name.rawValue, factsVersion, state)
+    }
+
+    private static func needsFacts(_ step: WirePackStep) -> Bool {
+        switch step.step {
+        case .record, .uncommission: true
+        case .cross(let crossing): !crossing.withdraw.held.isEmpty
+        default: false
         }
     }
 
@@ -67,14 +89,15 @@ package enum Packs: LedgerContract {
         }
         let token = PackToken.step(id, of: member)
         guard try state.value(.packStep(token)) == nil else { return 0 }
-        var change = PackChange(member: member, timeMs: atMs)
+        var change = PackChange(member: member, timeMs: atMs, keepsFacts: try keepsFacts(state))
+        guard change.keepsFacts || !needsFacts(step) else { throw PackRefusal(.malformed) }
         if ledger != Execution.main { change.channel = (ledger, token) }
         try change.apply(action, id: token, &state)
         try change.finish(&state)
         var applied = WirePackStepState()
         applied.atMs = atMs
         state.set(.packStep(token), applied)
-        return change.cost
+        return max(change.cost, change.history.work.units)
     }
 
     /// Marks a pack dispensed, within another contract's transaction.
@@ -103,7 +126,7 @@ package enum Packs: LedgerContract {
         _ body: (inout PackChange, inout StateOverlay) throws -> Void
     ) throws {
         if try ContractVersions.isPaused(name.rawValue, state) { throw Refusal(.contractPaused) }
-        var change = PackChange(member: member, timeMs: atMs)
+        var change = PackChange(member: member, timeMs: atMs, keepsFacts: try keepsFacts(state))
         try refusing {
             try body(&change, &state)
             try change.finish(&state)

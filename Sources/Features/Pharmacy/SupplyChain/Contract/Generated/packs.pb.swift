@@ -348,6 +348,9 @@ package nonisolated struct WireWithdrawPacks: Sendable {
 
   package var destroyed: Data = Data()
 
+  /// from version 3; they arrive in quarantine
+  package var held: Data = Data()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -388,6 +391,12 @@ package nonisolated struct WirePackFact: Sendable {
   package var hasSnapshot: Bool {self._snapshot != nil}
   /// Clears the value of `snapshot`. Subsequent reads from it will return its default value.
   package mutating func clearSnapshot() {self._snapshot = nil}
+
+  /// DISPENSE: the time of its block
+  package var recordedMs: UInt64 = 0
+
+  /// the latest time in this fact and those before it
+  package var latestMs: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1513,7 +1522,7 @@ nonisolated extension WireBindPack: SwiftProtobuf.Message, SwiftProtobuf._Messag
 
 nonisolated extension WireWithdrawPacks: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WithdrawPacks"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}proof\0\u{1}spoilt\0\u{1}dispensed\0\u{1}destroyed\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}proof\0\u{1}spoilt\0\u{1}dispensed\0\u{1}destroyed\0\u{1}held\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1525,6 +1534,7 @@ nonisolated extension WireWithdrawPacks: SwiftProtobuf.Message, SwiftProtobuf._M
       case 2: try { try decoder.decodeSingularBytesField(value: &self.spoilt) }()
       case 3: try { try decoder.decodeSingularBytesField(value: &self.dispensed) }()
       case 4: try { try decoder.decodeSingularBytesField(value: &self.destroyed) }()
+      case 5: try { try decoder.decodeSingularBytesField(value: &self.held) }()
       default: break
       }
     }
@@ -1543,6 +1553,9 @@ nonisolated extension WireWithdrawPacks: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.destroyed.isEmpty {
       try visitor.visitSingularBytesField(value: self.destroyed, fieldNumber: 4)
     }
+    if !self.held.isEmpty {
+      try visitor.visitSingularBytesField(value: self.held, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1551,6 +1564,7 @@ nonisolated extension WireWithdrawPacks: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.spoilt != rhs.spoilt {return false}
     if lhs.dispensed != rhs.dispensed {return false}
     if lhs.destroyed != rhs.destroyed {return false}
+    if lhs.held != rhs.held {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1558,7 +1572,7 @@ nonisolated extension WireWithdrawPacks: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension WirePackFact: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PackFact"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kind\0\u{1}event\0\u{3}at_ms\0\u{1}hold\0\u{1}subject\0\u{1}spans\0\u{1}member\0\u{1}previous\0\u{1}snapshot\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kind\0\u{1}event\0\u{3}at_ms\0\u{1}hold\0\u{1}subject\0\u{1}spans\0\u{1}member\0\u{1}previous\0\u{1}snapshot\0\u{3}recorded_ms\0\u{3}latest_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1575,6 +1589,8 @@ nonisolated extension WirePackFact: SwiftProtobuf.Message, SwiftProtobuf._Messag
       case 7: try { try decoder.decodeSingularBytesField(value: &self.member) }()
       case 8: try { try decoder.decodeSingularBytesField(value: &self.previous) }()
       case 9: try { try decoder.decodeSingularMessageField(value: &self._snapshot) }()
+      case 10: try { try decoder.decodeSingularUInt64Field(value: &self.recordedMs) }()
+      case 11: try { try decoder.decodeSingularUInt64Field(value: &self.latestMs) }()
       default: break
       }
     }
@@ -1612,6 +1628,12 @@ nonisolated extension WirePackFact: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try { if let v = self._snapshot {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
     } }()
+    if self.recordedMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.recordedMs, fieldNumber: 10)
+    }
+    if self.latestMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.latestMs, fieldNumber: 11)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1625,6 +1647,8 @@ nonisolated extension WirePackFact: SwiftProtobuf.Message, SwiftProtobuf._Messag
     if lhs.member != rhs.member {return false}
     if lhs.previous != rhs.previous {return false}
     if lhs._snapshot != rhs._snapshot {return false}
+    if lhs.recordedMs != rhs.recordedMs {return false}
+    if lhs.latestMs != rhs.latestMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
