@@ -29,7 +29,8 @@ struct FactHistory {
 
     /// At first, each container has one pack.
     private(set) var units: [Place] = (0..<9).map { (unit: Int) in
- Place(parent: (3..<6).contains(unit) ? unit - 3 : nil) }
+        Place(parent: (3..<6).contains(unit) ? unit - 3 : nil)
+    }
     private(set) var events: [Event] = []
     private let startMs: UInt64
 

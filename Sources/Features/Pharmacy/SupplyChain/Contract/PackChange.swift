@@ -74,7 +74,8 @@ struct PackChange {
     }
 
     /// A history with `entry` as its newest.
-    static func remember(_ entry: some Sequence<UInt8>, in history: some Sequence<UInt8>) -> [UInt8] {
+    static func remember(_ entry: some Sequence<UInt8>, in history: some Sequence<UInt8>) -> [UInt8]
+    {
         let others = [Identifier](packed: history).filter { $0 != Identifier(entry) }
         return Array(others.suffix(PackChange.historyMax - 1)).packed + entry
     }
