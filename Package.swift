@@ -172,7 +172,7 @@ struct Feature {
 let features = [
     Feature(
         .privacy, "AuditReports", uses: ["Consent", "Directory", "ReleasesContract"], [.tests],
-        testsUse: ["Care", "Genomes", "PatientHome", "Releases", "SampleData"]
+        testsUse: ["Care", "Genomes", "Insurance", "PatientHome", "Releases", "SampleData"]
     ),
     Feature(
         .privacy, "BreakGlass", [.assets, .tests],
@@ -202,10 +202,10 @@ let features = [
     Feature(
         .care, "Care",
         uses: [
-            "Directory", "Formulary", "Insurance", "Orders", "PatientIdentity", "Portal",
+            "ClaimRules", "Directory", "Formulary", "Orders", "PatientIdentity", "Portal",
             "Prescriptions", "Sharing", "Terminology",
         ],
-        [.assets, .tests], testsUse: ["Corrections", "Governance", "PatientHome"]),
+        [.assets, .tests], testsUse: ["Corrections", "Governance", "Insurance", "PatientHome"]),
     Feature(
         .care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"],
         settings: unoptimised),
@@ -215,7 +215,7 @@ let features = [
         testsUse: ["AuditReports", "Backup", "Receivers", "Terminology"]),
     Feature(
         .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests],
-        testsUse: ["Care", "Corrections", "HL7v2", "IntakeQueue", "PatientHome"]),
+        testsUse: ["Care", "Corrections", "HL7v2", "Insurance", "IntakeQueue", "PatientHome"]),
     Feature(
         .care, "Abroad",
         uses: [
@@ -231,7 +231,7 @@ let features = [
         .care, "PatientIdentity", uses: ["Consent"], [.assets, .tests], testsUse: ["SampleData"]),
     Feature(
         .care, "Questionnaires", uses: ["Orders", "Profiles", "Terminology"], [.assets, .tests],
-        testsUse: ["Care", "Corrections", "PatientHome"],
+        testsUse: ["Care", "Corrections", "Insurance", "PatientHome"],
         settings: unoptimised),
     Feature(
         .pharmacy, "CrossBorder",
@@ -244,7 +244,7 @@ let features = [
     Feature(.pharmacy, "EPCIS", [.tests]),
     Feature(
         .pharmacy, "Formulary", uses: ["SpreadsheetsParser", "Terminology"], [.assets, .tests],
-        testsUse: ["Care"]),
+        testsUse: ["Care", "Insurance"]),
     Feature(
         .pharmacy, "Prescriptions",
         uses: [
@@ -253,16 +253,17 @@ let features = [
         ],
         [.contract, .assets, .tests],
         testsUse: [
-            "Care", "Corrections", "Genomes", "HL7v2", "IntakeQueue", "PatientHome",
+            "Care", "Corrections", "Genomes", "HL7v2", "Insurance", "IntakeQueue", "PatientHome",
             "StandardContracts",
         ]),
     Feature(
         .pharmacy, "SupplyChain", uses: ["Channels", "ChannelsContract", "EPCIS"],
         [.contract, .assets, .tests],
         testsUse: ["ChannelTestSupport", "LocalEtcd", "PatientHome", "StandardContracts"]),
+    Feature(.insurance, "ClaimRules"),
     Feature(
-        .insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests],
-        testsUse: ["PatientHome", "StandardContracts"]),
+        .insurance, "Insurance", uses: ["ClaimRules", "Erasure", "Sharing"],
+        [.contract, .assets, .tests], testsUse: ["PatientHome", "StandardContracts"]),
     Feature(
         .research, "Cohorts", uses: ["Studies", "Terminology"], [.assets, .tests], settings: strict),
     Feature(.research, "Extracts", uses: ["Studies", "Views"], [.tests]),
@@ -327,14 +328,14 @@ let features = [
     Feature(.fhir, "BulkImport", settings: unoptimised),
     Feature(
         .fhir, "FHIROperations", [.tests],
-        testsUse: ["BulkExport", "Care", "IntakeQueue", "PatientHome", "Views"]),
+        testsUse: ["BulkExport", "Care", "Insurance", "IntakeQueue", "PatientHome", "Views"]),
     Feature(
         .fhir, "Profiles", uses: ["Terminology"], [.embedded, .tests],
         testsUse: ["AdminCLI", "FHIROperations", "LocalEtcd", "Replicas"], settings: strict),
     Feature(.fhir, "Reindexing", settings: unoptimised),
     Feature(
         .fhir, "Terminology", uses: ["CFeatureFiles"], [.assets, .embedded, .tests],
-        testsUse: ["Care", "Profiles"]),
+        testsUse: ["Care", "Insurance", "Profiles"]),
     Feature(.fhir, "Views", [.tests], testsUse: ["AuditReports"], settings: strict),
     Feature(
         .operations, "Accounts", uses: ["Governance", "PatientIdentity", "Portal"], [.assets],
@@ -365,7 +366,9 @@ let features = [
     Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
     Feature(
         .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
-        testsUse: ["Accounts", "Care", "ChannelTestSupport", "LocalEtcd", "Programs", "Setup"],
+        testsUse: [
+            "Accounts", "Care", "ChannelTestSupport", "Insurance", "LocalEtcd", "Programs", "Setup",
+        ],
         settings: unoptimised),
     Feature(
         .operations, "Programs", uses: ["CFeatureFiles", "Wasm"],

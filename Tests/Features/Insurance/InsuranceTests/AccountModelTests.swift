@@ -2,6 +2,7 @@ import FHIR
 import TestSupport
 import Testing
 
+@testable import ClaimRules
 @testable import Insurance
 @testable import NodeTestSupport
 

@@ -4,6 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClaimRules
 @testable import Insurance
 
 private func json(_ text: String) throws -> JSONView { try JSONDocument(parsing: text).root }

@@ -11,6 +11,7 @@ import RecordStore
 import Synchronization
 import Testing
 
+@testable import ClaimRules
 @testable import Insurance
 @testable import InsuranceContract
 @testable import NodeTestSupport

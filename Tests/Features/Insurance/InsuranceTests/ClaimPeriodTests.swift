@@ -1,6 +1,7 @@
 import FHIR
 import Testing
 
+@testable import ClaimRules
 @testable import Insurance
 
 /// Periods, quantities and authorisations, through the rules alone.

@@ -8,6 +8,7 @@ import InsuranceContract
 import LedgerCore
 import Testing
 
+@testable import ClaimRules
 @testable import Insurance
 @testable import NodeTestSupport
 

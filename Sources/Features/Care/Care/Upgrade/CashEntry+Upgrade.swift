@@ -1,5 +1,5 @@
 import CairnKit
-import Insurance
+import ClaimRules
 
 /// 0.7.0 recorded an invoice's one payment in three extensions, and refunded by cancelling.
 extension CashEntry {

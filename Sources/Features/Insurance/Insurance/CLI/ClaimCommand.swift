@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 struct ClaimCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// The bill is the part of a Claim that the insurer keeps: parties, lines and amounts.
 ///

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 import FoundationEssentials
 
 /// What an insurer learns of a patient.

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// Reads the body of `$submit`, and converts each Claim in it to one that this member can store.
 ///

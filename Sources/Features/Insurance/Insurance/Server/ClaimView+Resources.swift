@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 extension ClaimView {
     /// Writes the decision as FHIR resources.

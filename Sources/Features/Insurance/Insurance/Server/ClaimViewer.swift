@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 import FoundationEssentials
 import InsuranceContract
 

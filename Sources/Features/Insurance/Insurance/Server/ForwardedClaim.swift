@@ -1,4 +1,5 @@
 package import CairnKit
+import ClaimRules
 import FoundationEssentials
 import InsuranceContract
 

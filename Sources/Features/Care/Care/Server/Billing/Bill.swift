@@ -1,5 +1,5 @@
 import CairnKit
-import Insurance
+import ClaimRules
 
 /// R4's Invoice has no element for its visit or its payments.
 enum InvoiceMark {

@@ -1,5 +1,5 @@
 import CairnKit
-import Insurance
+import ClaimRules
 
 /// The sums of some entries in one currency.
 struct Takings {

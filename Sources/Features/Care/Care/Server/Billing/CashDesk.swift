@@ -1,5 +1,5 @@
 import CairnKit
-import Insurance
+import ClaimRules
 
 /// Finds bills, and serves the lists of what is still to bill and to pay.
 struct CashDesk: CareHandler {

@@ -1,5 +1,5 @@
 import CairnKit
-import Insurance
+import ClaimRules
 
 /// An invoice with some of its entries.
 struct BookedInvoice: Sendable {

@@ -1,6 +1,6 @@
 import CairnKit
+import ClaimRules
 import Formulary
-import Insurance
 
 extension EntryForm {
     static let invoice = EntryForm(

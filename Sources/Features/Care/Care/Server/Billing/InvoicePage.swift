@@ -1,5 +1,5 @@
 import CairnKit
-import Insurance
+import ClaimRules
 
 /// Shows and prints an invoice, and adds payments, refunds and cancellations to it.
 struct InvoicePage: CareHandler {

@@ -1,5 +1,5 @@
 import CairnKit
-import Insurance
+import ClaimRules
 
 /// A month's visits, diagnoses and takings. It names no patient. Visits and takings are whole, and
 /// diagnoses are those that the caller may read.

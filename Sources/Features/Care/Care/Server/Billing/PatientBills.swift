@@ -1,5 +1,5 @@
 import CairnKit
-import Insurance
+import ClaimRules
 
 /// Shows a patient's bills to the patient, a guardian and the desk.
 struct PatientBills: CareHandler {

@@ -1,6 +1,6 @@
 import CairnKit
+import ClaimRules
 import Formulary
-import Insurance
 
 /// A line of the price list: an active ChargeItemDefinition.
 struct Price {

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 import FoundationEssentials
 
 /// A claim in the API. Empty texts and lists are left out.

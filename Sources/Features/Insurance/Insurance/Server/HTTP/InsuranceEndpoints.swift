@@ -1,4 +1,5 @@
 package import CairnKit
+import ClaimRules
 
 extension InsuranceFeature: EndpointProvider {
     package static let endpoints: [Endpoint] =

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// Answers the API and the pages of insurance. The service decides what the caller sees.
 struct InsuranceHandler: RouteHandler {

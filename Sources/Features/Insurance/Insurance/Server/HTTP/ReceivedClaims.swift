@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 import InsuranceContract
 
 /// Answers the FHIR reads and searches that `ReceivedClaims` computes.

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// All of a decision that does not depend on the other claims of its account.
 struct DecisionDraft {

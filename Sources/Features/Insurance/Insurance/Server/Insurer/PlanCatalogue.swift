@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 import FoundationEssentials
 
 /// Maintains an insurer's plans, and answers eligibility requests from them.

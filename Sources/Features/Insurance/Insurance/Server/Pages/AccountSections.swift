@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 import InsuranceContract
 
 /// A policy's account, for its insurer's officers.

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// The forms that submit a Claim. Each starts from a draft, which a clerk completes.
 extension InsuranceHandler {

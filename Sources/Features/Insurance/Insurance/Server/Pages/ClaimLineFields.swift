@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// The rows of a claim form: those of the draft, and empty ones.
 struct ClaimLineFields {

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// Each role's lists of claims.
 extension InsuranceHandler {

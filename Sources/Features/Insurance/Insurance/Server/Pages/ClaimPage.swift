@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// GET /claims/{id}: for staff the adjudication, for the patient the explanation of benefit.
 extension InsuranceHandler {

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// The forms of a claim's later steps.
 extension InsuranceHandler {

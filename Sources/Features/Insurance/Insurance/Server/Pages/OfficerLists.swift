@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 import InsuranceContract
 
 /// The part of a listing that one page shows.

@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 
 /// GET and POST /payment-run: signs the payments of many claims under one reference.
 extension InsuranceHandler {

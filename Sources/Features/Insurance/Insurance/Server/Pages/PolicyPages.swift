@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 import InsuranceContract
 
 /// Plans and policies.

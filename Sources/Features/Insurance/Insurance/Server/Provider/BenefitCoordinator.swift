@@ -1,4 +1,5 @@
 import CairnKit
+import ClaimRules
 import InsuranceContract
 
 /// Coordinates benefits between two insurers. Only the provider knows both claims for a service, so

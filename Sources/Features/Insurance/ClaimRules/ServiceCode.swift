@@ -1,11 +1,11 @@
-import CairnKit
+package import CairnKit
 
 /// A coding, normalised for comparison.
-struct ServiceCode: Sendable, Hashable {
+package struct ServiceCode: Sendable, Hashable {
     /// In lower case, without scheme; empty if there is none.
     let system: String
     /// In capitals.
-    let code: String
+    package let code: String
 
     /// Of several codings, the one whose system comes first here identifies the service.
     private static let preferred = ["snomed", "cpt", "hcpcs", "rxnorm", "loinc", "cvx", "ndc"]
@@ -50,7 +50,7 @@ struct ServiceCode: Sendable, Hashable {
     }
 
     /// The text or display of a CodeableConcept.
-    static func words(of concept: JSONView?) -> String? {
+    package static func words(of concept: JSONView?) -> String? {
         concept?["text"]?.string
             ?? concept?.items("coding").lazy.compactMap { $0["display"]?.string }.first
     }

@@ -39,7 +39,7 @@ package struct ClaimFacts: Sendable {
     /// What the patient's other claims bill, by `ClaimLine.code`.
     var services: [String: [BilledService]] = [:]
     /// The policy's authorisations, oldest first, and what other claims have taken from them.
-    var grants: [Authorisations.Grant] = []
+    package var grants: [Authorisations.Grant] = []
     var draws: [Draw] = []
     var unnamedDraws: [Authorisations.UnnamedDraw] = []
 
@@ -73,10 +73,10 @@ package struct OfficerReview: Sendable, Equatable, Codable {
     }
 
     /// Whether it sets no amount, and so accepts a proposal or upholds a decision.
-    var isPlain: Bool { self == OfficerReview(note: note) }
+    package var isPlain: Bool { self == OfficerReview(note: note) }
 
     /// Returns this review, plus an earlier review's decisions on the lines that this one omits.
-    func completed(by earlier: OfficerReview?, lines: [Int]) -> OfficerReview {
+    package func completed(by earlier: OfficerReview?, lines: [Int]) -> OfficerReview {
         guard let earlier, !isDenial, !allowsAll else { return self }
         var review = self
         review.allowsAll = earlier.allowsAll
@@ -90,15 +90,15 @@ package struct OfficerReview: Sendable, Equatable, Codable {
 /// Who bears a line's cost: `billed` = `benefit` + `patientShare` + `otherPayer` + `writtenOff`.
 package struct LineOutcome: Sendable, Equatable, Codable {
     package let sequence: Int
-    package internal(set) var code: String
-    package internal(set) var display: String
+    package var code: String
+    package var display: String
     /// Its first day.
     package let day: String
     package let billed: Int64
     /// `nil` for a line of one day.
-    package internal(set) var lastDay: String?
+    package var lastDay: String?
     /// A decimal number; `nil` for one unit.
-    package internal(set) var quantity: String?
+    package var quantity: String?
     /// The days that were claimed before, if its other days were not.
     package internal(set) var duplicateDays: [String]?
     /// The days that were not accepted, duplicates included, if its other days were.
@@ -116,9 +116,9 @@ package struct LineOutcome: Sendable, Equatable, Codable {
     /// Whether the plan accepts the service, or authorises it.
     package internal(set) var isAccepted = false
     /// The code of the authorisation that it uses.
-    package internal(set) var authorisation: String?
+    package var authorisation: String?
     /// What it takes from authorisations.
-    package internal(set) var draws: [Draw]?
+    package var draws: [Draw]?
     /// Fraud indicators included.
     package internal(set) var reasons: [AdjudicationReason] = []
 
@@ -139,8 +139,8 @@ package struct Adjudication: Sendable, Equatable, Codable {
 
     package let use: ClaimContent.Use
     package let currency: String
-    package internal(set) var status = Status.pending
-    package internal(set) var lines: [LineOutcome] = []
+    package var status = Status.pending
+    package var lines: [LineOutcome] = []
     /// The reasons that concern the whole claim.
     package internal(set) var claimReasons: [AdjudicationReason] = []
     /// Sentences on the whole claim: how its total was treated, and the officer's note.
@@ -164,7 +164,7 @@ package struct Adjudication: Sendable, Equatable, Codable {
     }
 
     /// A copy that release 0.8.0 can decode: it has `needsReview` for each newer reason.
-    var withFormerReasons: Adjudication {
+    package var withFormerReasons: Adjudication {
         let newer: Set<AdjudicationReason> = [.overlap, .unclearPeriod, .refundOpen]
         var copy = self
         for (index, line) in lines.enumerated() where !newer.isDisjoint(with: line.reasons) {
@@ -175,7 +175,7 @@ package struct Adjudication: Sendable, Equatable, Codable {
     }
 
     /// Keeps an officer's note, if there is one.
-    mutating func add(note: String) {
+    package mutating func add(note: String) {
         if !note.isEmpty { notes.append("Officer's note: \(note)") }
     }
 
@@ -189,7 +189,8 @@ package struct Adjudication: Sendable, Equatable, Codable {
     /// An amount in the claim's currency.
     package func money(_ minor: Int64) -> Money { Money(minor: minor, currency: currency) }
 
-    func sum(_ part: (LineOutcome) -> Int64) -> Int64 { lines.reduce(0) { $0 + part($1) } }
+    /// The total of one amount over all lines.
+    package func sum(_ part: (LineOutcome) -> Int64) -> Int64 { lines.reduce(0) { $0 + part($1) } }
 
     /// The outcome in plain words.
     package var summary: String {

@@ -25,9 +25,9 @@ struct BilledService: Sendable {
 /// What one decided claim or authorisation means for the other claims on its policy.
 package struct AccountEntry: Sendable {
     /// What it uses of the deductible and the limit, by year.
-    let usage: [Int: BenefitUse]
+    package let usage: [Int: BenefitUse]
     /// The years in which it bills.
-    private(set) var years: Set<Int> = []
+    package private(set) var years: Set<Int> = []
     private(set) var accepted: [BilledService] = []
     private(set) var refused: [BilledService] = []
     private(set) var grants: [Authorisations.Grant] = []
@@ -54,7 +54,9 @@ package struct AccountEntry: Sendable {
     }
 
     /// Whether it grants or uses an authorisation.
-    var hasAuthorisations: Bool { !(grants.isEmpty && draws.isEmpty && unnamedDraws.isEmpty) }
+    package var hasAuthorisations: Bool {
+        !(grants.isEmpty && draws.isEmpty && unnamedDraws.isEmpty)
+    }
 
     /// Whether it bills a line's service, accepted or not.
     func bills(_ line: ClaimLine) -> Bool { (accepted + refused).contains { $0.overlaps(line) } }
@@ -87,7 +89,7 @@ extension ClaimFacts {
     }
 
     /// Like `add`, but only for the deductible, the limit and the authorisations.
-    mutating func addAmounts(of entry: AccountEntry) {
+    package mutating func addAmounts(of entry: AccountEntry) {
         for (year, use) in entry.usage {
             let sum = used[year] ?? BenefitUse()
             used[year] = BenefitUse(

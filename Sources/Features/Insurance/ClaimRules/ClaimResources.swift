@@ -133,7 +133,7 @@ package struct ClaimResources {
         return [("submitted", { $0.billed })] + shares.map { (prefix + $0.0, $0.1) }
     }
 
-    static let hl7 = "http://terminology.hl7.org/CodeSystem/"
+    package static let hl7 = "http://terminology.hl7.org/CodeSystem/"
 
     /// The categories that HL7 defines. They are built once, since each line has several.
     private static let standardCategories = Dictionary(

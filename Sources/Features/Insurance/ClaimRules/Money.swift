@@ -65,7 +65,7 @@ package struct Money: Sendable, Hashable, Codable, CustomStringConvertible, JSON
     package var decimalText: String { Self.decimalText(Int128(minor), currency: currency) }
 
     /// "129.16 USD", for a sum that may exceed `minorMax`.
-    static func text(_ minor: Int128, currency: String) -> String {
+    package static func text(_ minor: Int128, currency: String) -> String {
         "\(decimalText(minor, currency: currency)) \(currency)"
     }
 
@@ -90,7 +90,7 @@ package struct Money: Sendable, Hashable, Codable, CustomStringConvertible, JSON
 
     /// Divides `total` in proportion to `weights`. The parts add up to it exactly, and none
     /// exceeds its weight as long as the total does not exceed the weights' sum.
-    static func allocate(_ total: Int64, by weights: [Int64]) -> [Int64] {
+    package static func allocate(_ total: Int64, by weights: [Int64]) -> [Int64] {
         let sum = Int128(weights.reduce(0, +))
         guard sum > 0 else { return weights }
         let exact = weights.map {

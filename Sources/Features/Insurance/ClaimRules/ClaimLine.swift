@@ -1,4 +1,4 @@
-import CairnKit
+package import CairnKit
 
 /// One item of a claim. Amounts are in the minor unit of the claim's currency.
 package struct ClaimLine: Sendable {
@@ -12,10 +12,10 @@ package struct ClaimLine: Sendable {
     /// Its price, or its part of the claim's total if it has none.
     package internal(set) var billed: Int64
 
-    let codes: [ServiceCode]
+    package let codes: [ServiceCode]
     /// The codes of the item's category, and the claim's type.
     let categories: [ServiceCode]
-    var quantity: ExactDecimal
+    package var quantity: ExactDecimal
     /// Whether the quantity is part of a pack's contents, such as mL or puffs.
     let isMeasured: Bool
     let isPriced: Bool
@@ -29,7 +29,7 @@ package struct ClaimLine: Sendable {
     /// Whether it bills the same whole number of units on each of several days.
     var isDaily = false
     /// The `identity` of each of its days. A dispense has only one.
-    var identities: [String] = []
+    package var identities: [String] = []
     /// What its identities have in common.
     var kind = ""
 
@@ -78,7 +78,7 @@ package struct ClaimLine: Sendable {
 
     /// The parts in which it was decided, and whether each was accepted. Releases up to 0.8.0
     /// decided every line whole.
-    func parts(in outcome: LineOutcome) -> [(line: ClaimLine, isAccepted: Bool)] {
+    package func parts(in outcome: LineOutcome) -> [(line: ClaimLine, isAccepted: Bool)] {
         let refused = Set(outcome.refusedDays ?? [])
         let parts: [ClaimLine] = outcome.lastDay == nil ? [self] : days
         return parts.map { (line: $0, isAccepted: outcome.isAccepted && !refused.contains($0.day)) }
@@ -86,11 +86,11 @@ package struct ClaimLine: Sendable {
 }
 
 /// Days as `YYYY-MM-DD`, which sort as text.
-enum ServiceDay {
+package enum ServiceDay {
     private static let length = 10
 
     /// The first day that a FHIR date or dateTime may mean.
-    static func first(of text: String?) -> String? { day(text, filler: "0000-01-01") }
+    package static func first(of text: String?) -> String? { day(text, filler: "0000-01-01") }
 
     /// The last day that it may mean.
     static func last(of text: String?) -> String? {

@@ -14,7 +14,7 @@ package struct ClaimContent: Sendable {
     ]
     /// The extension in which the provider's node names the drug of `Claim.prescription`. The
     /// prescription's id is not stable: it depends on how the prescription arrived.
-    static let drugExtension = "urn:cairn:prescribed-drug"
+    package static let drugExtension = "urn:cairn:prescribed-drug"
 
     package let use: Use
     /// The code of `Claim.type`, such as `pharmacy`.
@@ -36,7 +36,7 @@ package struct ClaimContent: Sendable {
     package var billed: Int64 { lines.reduce(0) { $0 + $1.billed } }
 
     /// The earliest day of its lines.
-    var firstDay: String { lines.map(\.day).min() ?? "" }
+    package var firstDay: String { lines.map(\.day).min() ?? "" }
 
     /// - Parameter defaultCurrency: for a claim that names none.
     package init(_ claim: JSONView, defaultCurrency: String = "USD") throws(RuleError) {

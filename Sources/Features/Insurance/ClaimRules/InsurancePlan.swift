@@ -26,10 +26,11 @@ package struct InsurancePlan: Sendable {
         var quantityMax: Int?
     }
 
-    enum Coverage: String, CaseIterable, Sendable { case covered, excluded, review }
+    /// Whether the plan pays for a service, or an officer decides.
+    package enum Coverage: String, CaseIterable, Sendable { case covered, excluded, review }
 
     /// What happens to a claim whose total is not the sum of its lines.
-    enum TotalRule: String, CaseIterable, Sendable { case lower, lines, review, deny }
+    package enum TotalRule: String, CaseIterable, Sendable { case lower, lines, review, deny }
 
     /// A service that includes others.
     struct Bundle: Sendable {
@@ -105,7 +106,8 @@ package struct InsurancePlan: Sendable {
         return terms + ["\(others): \(words(Service(coverage: otherServices)))."]
     }
 
-    func money(_ minor: Int64) -> Money { Money(minor: minor, currency: currency ?? "USD") }
+    /// An amount in the plan's currency.
+    package func money(_ minor: Int64) -> Money { Money(minor: minor, currency: currency ?? "USD") }
 
     func words(_ service: Service) -> String {
         guard service.coverage != .excluded else { return localized("not covered") }

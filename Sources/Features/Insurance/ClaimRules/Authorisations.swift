@@ -11,17 +11,17 @@ package struct Draw: Sendable, Equatable, Codable {
 }
 
 /// What is left of a policy's authorisations.
-struct Authorisations {
+package struct Authorisations {
     /// An authorised line.
-    struct Grant: Sendable {
-        let id: String
-        let line: Int
-        let code: String
+    package struct Grant: Sendable {
+        package let id: String
+        package let line: Int
+        package let code: String
         /// The days on which it is valid, where the request states them.
-        let firstDay, lastDay: String?
-        var thousandths: Int64
+        package let firstDay, lastDay: String?
+        package var thousandths: Int64
         /// `Int64.max` for a line without a price.
-        var amount: Int64
+        package var amount: Int64
 
         fileprivate var isLeft: Bool { thousandths > 0 && amount > 0 }
 
@@ -38,9 +38,9 @@ struct Authorisations {
     }
 
     /// Oldest first.
-    private(set) var grants: [Grant]
+    package private(set) var grants: [Grant]
 
-    init(_ facts: ClaimFacts) {
+    package init(_ facts: ClaimFacts) {
         grants = facts.grants
         take(facts.draws)
         for draw in facts.unnamedDraws {
