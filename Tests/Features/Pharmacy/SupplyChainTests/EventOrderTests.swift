@@ -56,6 +56,8 @@ import Testing
             site.renew()
             try await useUpASignedPack(site, .dispense)
             site.renew()
+            try await holdAPackOfACancelledShipment(site)
+            site.renew()
             try await dispenseBeforeTheReleaseArrives(site)
             site.renew()
             try await packAfterAnotherMembersReading(site)
@@ -85,6 +87,14 @@ import Testing
         try await site.require(Self.shipped + [Self.receipt, meanwhile], waits: true)
         try await site.capture([Self.receipt.declaration])
         try await site.require(Self.shipped + [late])
+    }
+
+    private func holdAPackOfACancelledShipment(_ site: PackSite) async throws {
+        let packed = Array(Self.shipped.dropLast())
+        let theft = PackEvent(day: 6, by: 1, .hold(.stolen), [1])
+        let trip = [PackEvent(day: 5, by: 0, .ship, [8]), PackEvent(day: 7, by: 0, .cancel, [8])]
+        for document in [packed, [theft], trip] { try await site.capture(document) }
+        try await site.require(packed + [trip[0], theft, trip[1]])
     }
 
     private func dispenseBeforeTheReleaseArrives(_ site: PackSite) async throws {

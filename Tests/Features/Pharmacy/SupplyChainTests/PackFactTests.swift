@@ -122,6 +122,22 @@ import Testing
         #expect(try ledger.verdict(Self.pack) == .destroyed)
     }
 
+    @Test func aRecipientTakesBackItsRefusalButNotAReturn() throws {
+        var ledger = try stocked()
+        let seller = PackLedger.members[0]
+        try ledger.record(.ship, Self.box, minute: 10, subject: Self.buyer)
+        try ledger.record(.cancel, Self.box, minute: 20, by: 1)
+        #expect(try ledger.record(.receive, Self.box, minute: 15, by: 1) == .packSignedFor)
+        #expect(try ledger.record(.receive, Self.box, minute: 30, by: 1) == nil)
+        #expect(try ledger.record(.retract, Self.box, minute: 20, by: 1) == nil)
+        #expect(try ledger.state.pack(Self.pack)?.holder == Self.buyer.bytes.field)
+        try ledger.record(.ship, Self.box, minute: 40, subject: seller, by: 1)
+        #expect(try ledger.record(.receive, Self.box, minute: 50) == nil)
+        for minute in [30, 40] {
+            #expect(try ledger.record(.retract, Self.box, minute: minute, by: 1) == .packSignedFor)
+        }
+    }
+
     @Test func thePastDoesNotReviveADispensedPack() throws {
         var ledger = try stocked()
         #expect(try ledger.record(.dispense, Self.pack, minute: 10_000) == .packInFuture)

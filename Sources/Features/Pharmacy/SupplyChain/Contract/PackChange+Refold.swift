@@ -27,7 +27,8 @@ extension PackChange {
             if !old.children.isEmpty, guests[token] == nil { guests[token] = [] }
             var unit = fold.state.folded(as: old)
             guard unit != old else { continue }
-            try requireRight(toChange: token, from: old, to: unit, by: fact, state)
+            try requireRight(
+                toChange: token, from: old, to: unit, by: fact, sinceMs: sinceMs, state)
             var before = old
             try begin(&before, &state)
             unit.facts = before.facts
@@ -48,15 +49,16 @@ extension PackChange {
     /// Facts about the past must not take what no step of today could take.
     private mutating func requireRight(
         toChange token: Identifier, from old: WirePackState, to unit: WirePackState,
-        by fact: WirePackFact, _ state: StateOverlay
+        by fact: WirePackFact, sinceMs: UInt64, _ state: StateOverlay
     ) throws {
         let isLifted =
             unit.hold.rawValue < old.hold.rawValue || old.coldChainBroken && !unit.coldChainBroken
         guard old.away.isEmpty || !isLifted else { throw PackRefusal(.packElsewhere, token) }
-        // A recipient may take back its refusal of a shipment.
+        // A recipient may take back its refusal of a shipment, while the unit lies in its sender's
+        // stock and nobody has signed for it since. Its own receipt may then count at once.
         let awaitsAgain =
-            fact.kind == .retract && old.shipment.isEmpty && unit.holder == old.holder
-            && unit.status == old.status && Identifier(unit.recipient) == member
+            fact.kind == .retract && old.stockRefusal(for: Identifier(old.holder)) == nil
+            && old.receivedMs < sinceMs && isCurrent(unit)
         guard unit.hasCustody(of: old) || isCurrent(old) || awaitsAgain else {
             throw PackRefusal(.packSignedFor, token)
         }

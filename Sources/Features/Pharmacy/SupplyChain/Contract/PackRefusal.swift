@@ -68,7 +68,7 @@ extension Packs {
         .packStolen: "the pack was reported stolen",
         .packDamaged: "the pack was reported damaged",
         .packQuarantined: "the pack is in quarantine",
-        .packSignedFor: "another member has signed for it, and must correct its receipt first",
+        .packSignedFor: "another member has it, and must first correct its receipt or cancellation",
         .packSettled: "a later step, such as a prescription's, has settled where it was then",
         .packInFuture: "the time is more than a day ahead",
         .packNotHeld: "another member holds it; it must be shipped to you and received first",

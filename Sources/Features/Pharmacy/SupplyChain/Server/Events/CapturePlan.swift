@@ -84,7 +84,7 @@ struct CapturePlan {
         do { try await attempt(&item) } catch let refused as EventPlan.Refused {
             item.awaited = plan.awaited
             item.awaited.obstacle = refused.reason
-            for unit in try units(of: item.meaning) { item.awaited.add(unit.token, unit.state) }
+            try item.awaited.add(units(of: item.meaning).map(\.token), in: plan.state)
         }
         return item
     }
@@ -154,7 +154,9 @@ struct CapturePlan {
             (stored.map(EventMeaning.init) + items.filter { !$0.isRetraction }.map(\.meaning))
             .map(\.readingsOnly).filter { !$0.acts.isEmpty && !plan.retracted.contains($0.key) }
         guard !readings.isEmpty else { return }
-        let touched = try surroundings(of: changes.flatMap { try units(of: $0) }.map(\.token))
+        let named = Set(try changes.flatMap { try units(of: $0) }.map(\.token))
+        let moved = try named.flatMap { try plan.state.contents(of: [$0]).map(\.0) }
+        let touched = try plan.state.containers(around: moved).union(moved)
         for reading in readings
         where try units(of: reading).contains(where: { touched.contains($0.token) }) {
             let item = try await retry(Item(meaning: reading, caller: plan.caller))
@@ -162,19 +164,6 @@ struct CapturePlan {
                 items.append(item)
             }
         }
-    }
-
-    /// Units, what they hold, and all the containers that any of these have been in.
-    private func surroundings(of tokens: [Identifier]) throws -> Set<Identifier> {
-        var found = Set<Identifier>()
-        var open = try Set(tokens).flatMap { try plan.state.contents(of: [$0]).map(\.0) }
-        while let token = open.popLast() {
-            guard found.insert(token).inserted, let unit = try plan.state.pack(token) else {
-                continue
-            }
-            open += [Identifier](packed: unit.containers)
-        }
-        return found
     }
 
     // MARK: Effects
@@ -190,7 +179,7 @@ struct CapturePlan {
             if !item.isRetraction {
                 let report = try EventReport(item.meaning, by: plan.member, plan.state)
                 effect = report.effect(isUndated: !isDated && item.hasSteps)
-                for unit in report.inert { awaited.add(unit.token, unit.state) }
+                try awaited.add(report.inert.map(\.token), in: plan.state)
             }
             if let obstacle = awaited.obstacle { effect = EventEffect(.waiting, obstacle) }
             if let position = item.position { effects[position] = effect }

@@ -16,10 +16,13 @@ extension EventPlan {
             return try await perform(act, of: meaning, on: units)
         }
         // The units of other members must not hold up this member's own.
-        let own = units.filter { $0.state.members.contains(member) }
-        let foreign = units.filter { !$0.state.members.contains(member) }
-        try await perform(act, of: meaning, on: own)
-        try await perform(act, of: meaning, on: foreign)
+        let groups = Dictionary(grouping: units) { unit -> Int in
+            if [unit.state.holder, unit.state.recipient].contains(member.bytes.field) { return 0 }
+            return unit.state.members.contains(member) ? 1 : 2
+        }
+        for (_, group) in groups.sorted(by: { $0.key < $1.key }) {
+            try await perform(act, of: meaning, on: group)
+        }
     }
 
     private mutating func perform(
@@ -64,9 +67,8 @@ extension EventPlan {
             guard !listed.isEmpty else { continue }
             try requireDated("a correction")
             let id = meaning.id(of: act)
-            let outcomes = try state.outcomes(of: id, by: member, on: listed.map(\.token))
-            let affected = zip(listed, outcomes).filter { $0.1 != .absent && $0.1 != .retracted }
-                .map(\.0)
+            try endDispute(over: id, kind: act.kind, on: listed)
+            let affected = try bearing(id, among: listed)
             guard !affected.isEmpty else { continue }
             try prepare(act.kind)
             if act.kind == .receive,
@@ -76,34 +78,63 @@ extension EventPlan {
             {
                 throw Refused(reason: "one of its packs was handed over on prescription since")
             }
-            var record = WireRecordFact()
-            record.fact.kind = .retract
-            record.fact.event = id.bytes.field
-            record.fact.atMs = UInt64(clamping: meaning.timeMs)
-            try add(record, on: affected)
+            try retract(id, on: affected)
         }
         try await uncommission(meaning)
+    }
+
+    /// The units on which an event has facts that stand.
+    private func bearing(_ id: Identifier, among units: [Unit]) throws -> [Unit] {
+        let outcomes = try state.outcomes(of: id, by: member, on: units.map(\.token))
+        return zip(units, outcomes).filter { $0.1 != .absent && $0.1 != .retracted }.map(\.0)
+    }
+
+    private mutating func retract(_ id: Identifier, on units: [Unit]) throws {
+        guard !units.isEmpty else { return }
+        var record = WireRecordFact()
+        record.fact.kind = .retract
+        record.fact.event = id.bytes.field
+        try add(record, on: units)
     }
 
     /// Adds a fact about units, or has it wait for the member that has them.
     mutating func add(_ record: WireRecordFact, on units: [Unit]) throws {
         guard try isDated else { return try addUndated(record, on: units) }
+        guard let id = Identifier(record.fact.event) else { return }
         var record = record
         record.units = units.map(\.token).packed.field
         let passing: [RefusalReason?] = [.packSignedFor, .packNotHeld, .packNotShipped]
         do { try add { $0.record = record } } catch let refused as Refused {
             guard !record.strict, passing.contains(refused.cause) else { throw refused }
-            if [.dispense, .destroy].contains(record.fact.kind), refused.cause == .packSignedFor {
-                // Two members claim the pack, so neither may hand it out.
+            if refused.cause == .packSignedFor,
+                let dispute = Self.dispute(over: id, kind: record.fact.kind)
+            {
                 record.fact.kind = .hold
                 record.fact.hold = .quarantined
+                record.fact.event = dispute.bytes.field
+                // After the dispense, which would otherwise be refused as that of a held pack.
+                record.fact.atMs += 1
                 try add { $0.record = record }
             }
             awaited.obstacle = refused.reason
             var tokens = units.map(\.token)
             if record.fact.kind == .pack { tokens += [Identifier](packed: record.fact.subject) }
-            for token in tokens { awaited.add(token, try state.pack(token)) }
+            return try awaited.add(tokens, in: state)
         }
+        if !record.strict { try endDispute(over: id, kind: record.fact.kind, on: units) }
+    }
+
+    /// The name of the quarantine that lasts while one member says that it used up a pack, and
+    /// another has signed for it. `nil` for a fact that uses up nothing.
+    private static func dispute(over id: Identifier, kind: WirePackFact.Kind) -> Identifier? {
+        kind == .dispense || kind == .destroy ? PackToken.hash("fact", "\(id) disputed") : nil
+    }
+
+    private mutating func endDispute(over id: Identifier, kind: WirePackFact.Kind, on units: [Unit])
+        throws
+    {
+        guard let dispute = Self.dispute(over: id, kind: kind) else { return }
+        try retract(dispute, on: bearing(dispute, among: units))
     }
 
     /// The units that are on the ledger. The event waits for the others.

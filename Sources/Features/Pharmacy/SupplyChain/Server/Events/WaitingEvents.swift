@@ -29,6 +29,14 @@ struct Awaited: Codable, Sendable {
         stamps.append(contentsOf: Awaited.stamp(unit))
     }
 
+    /// What happens to a container happens to its contents, but may leave no trace on them.
+    mutating func add(_ units: [Identifier], in state: StateOverlay) throws {
+        let units = Array(units.prefix(Awaited.tokensMax))
+        for token in try state.containers(around: units).sorted() + units {
+            add(token, try state.pack(token))
+        }
+    }
+
     mutating func add(unknown epc: EPC, isRegistered: Bool) {
         if !isRegistered { unregistered += 1 }
         guard isRegistered || unregistered <= Awaited.unregisteredMax else { return }
@@ -52,6 +60,19 @@ struct Awaited: Codable, Sendable {
         guard let unit, !unit.withdrawn else { return [0] }
         let fields: [Data] = [unit.facts, unit.holder, unit.shipment, unit.parent]
         return [1] + Digest.sha256([UInt8](fields.joined())).bytes.prefix(8)
+    }
+}
+
+extension StateOverlay {
+    /// The containers that these units have been in, and those around them in turn.
+    func containers(around units: [Identifier]) throws -> Set<Identifier> {
+        var found = Set<Identifier>()
+        var open = units
+        while let token = open.popLast() {
+            guard let unit = try pack(token) else { continue }
+            open += [Identifier](packed: unit.containers).filter { found.insert($0).inserted }
+        }
+        return found
     }
 }
 
