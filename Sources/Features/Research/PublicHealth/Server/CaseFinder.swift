@@ -26,9 +26,8 @@ struct CaseFinder: Sendable {
     static let types = ["Condition", "Observation", "DiagnosticReport"]
     /// An illness that was over, and began this long before reporting did, is history.
     private static let historyMs = Duration.days(30).signedMs
-    /// A result with an older date is history whenever it arrives. Cultures for tuberculosis take
-    /// two months.
-    private static let resultAgeMsMax = Duration.days(90).signedMs
+    /// How far back a start searches for results that were written and not judged.
+    private static let searchedMs = Duration.days(90).signedMs
 
     private var nowMs: Int64 { Int64(clamping: records.clock()) }
 
@@ -37,7 +36,7 @@ struct CaseFinder: Sendable {
     func mentions(writtenSinceMs ms: Int64) throws -> [Identifier] {
         guard let judge else { return [] }
         let clause = IndexClause.text(parameter: "_content", anyOf: judge.searchWords)
-        let fromMs = max(ms, sinceMs, nowMs - Self.resultAgeMsMax)
+        let fromMs = max(ms, sinceMs, nowMs - Self.searchedMs)
         return try ["Observation", "DiagnosticReport"].flatMap { type in
             try CaseRecords(records).ownRecords(type, clause, writtenSinceMs: fromMs)
         }.map(\.row.record)
@@ -141,9 +140,7 @@ struct CaseFinder: Sendable {
     }
 
     private func isHistory(_ resource: JSONView) -> Bool {
-        let oldestMs = resource.resourceType == "Condition" ? 0 : nowMs - Self.resultAgeMsMax
-        return CaseReport.isHistory(
-            resource, beforeMs: max(sinceMs - Self.historyMs, oldestMs), nowMs: nowMs)
+        CaseReport.isHistory(resource, beforeMs: sinceMs - Self.historyMs, nowMs: nowMs)
     }
 
     /// A case stays when only the list or the duty has changed.
