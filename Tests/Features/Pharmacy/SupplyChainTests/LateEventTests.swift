@@ -1,5 +1,6 @@
 import Foundation
 import Identity
+import LedgerCore
 import Testing
 
 @testable import NodeTestSupport
