@@ -23,6 +23,8 @@ package struct ClaimFacts: Sendable {
     package var citedRecords: [JSONView] = []
     /// The identities of the services that other claims have reserved, each for one day.
     package var duplicates: Set<String> = []
+    /// The identities of the later days of other claims' periods that are priced once.
+    package var spanned: Set<String> = []
     /// Lines whose later days could not be compared with the claims to other insurers.
     package var unchecked: Set<Int> = []
     /// Claims on which more was paid than is owed, and not yet refunded.

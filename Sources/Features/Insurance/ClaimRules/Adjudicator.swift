@@ -111,7 +111,7 @@ private struct Adjudicator {
     /// What the rules cannot judge about a payable line's days.
     private func doubts(about line: ClaimLine) -> [AdjudicationReason] {
         let isOverlap =
-            line.identities.contains(where: facts.duplicates.contains)
+            line.identities.contains { facts.duplicates.contains($0) || facts.spanned.contains($0) }
             || billed[line.code, default: []].contains { $0.overlaps(line) }
         let doubts: [(Bool, AdjudicationReason)] = [
             (isOverlap, .overlap),

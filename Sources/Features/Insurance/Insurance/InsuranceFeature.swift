@@ -36,7 +36,7 @@ package enum InsuranceFeature: NodeFeature, ContractProvider {
 }
 
 extension InsuranceFeature: StoreOwner {
-    package static let stores = [BillWithholder.declaration]
+    package static let stores = [BillWithholder.declaration, ClaimReverser.declaration]
 }
 
 extension InsuranceFeature: IndexContributor {

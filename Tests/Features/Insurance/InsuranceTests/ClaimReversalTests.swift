@@ -1,10 +1,13 @@
+import ClaimRules
 import FHIR
 import FeatureKit
 import Foundation
+import InsuranceContract
 import LedgerCore
 import NodeSupport
 import Testing
 
+@testable import Insurance
 @testable import NodeTestSupport
 
 /// Claims that are withdrawn or corrected after their decision.
@@ -16,6 +19,9 @@ import Testing
             try await stage.insure()
             try await voidThroughFHIR(stage)
             try await correctAfterPayment(stage)
+            try await cancelTheOriginalOfADuplicate(stage)
+            try await interruptANewDecision(stage)
+            try await correctAcrossAMerge(stage)
         }
     }
 
@@ -66,5 +72,58 @@ import Testing
         #expect(try await officer.status(right.path + "/refund", #"{"amount":"160.01"}"#) == 422)
         #expect(try await officer.step(right.path + "/refund").at("due") == "0.00")
         #expect(try await officer.status(right.path + "/refund") == 409)
+    }
+
+    private func cancelTheOriginalOfADuplicate(_ stage: Stage) async throws {
+        let body = Stage.claim(Stage.line("C", "50"))
+        let original = try await stage.submit(body)
+        let duplicate = try await stage.submit(body)
+        #expect(duplicate.codes == ["denied", "duplicate"])
+        try await stage.clerk.step(original.path + "/cancellation")
+        try await stage.officer.wait(original.path, for: "reversed")
+        #expect(try await stage.officer.step(duplicate.path + "/decision").at("benefit") == "40.00")
+    }
+
+    /// The node stops after a denial that frees the deductible, and before it reopens anything.
+    private func interruptANewDecision(_ stage: Stage) async throws {
+        let first = try await stage.submit(Stage.claim(Stage.line("D", "100", on: "2024-03-01")))
+        let later = try await stage.submit(Stage.claim(Stage.line("E", "100", on: "2024-04-01")))
+        try await stage.officer.step(first.path + "/reopening")
+        let insurance = stage.network[1].node.insurance
+        try await insurance.settler.step(on: first.id) { id, entry, file in
+            try insurance.reverser.willReplace(id, fileVersion: entry.fileVersion)
+            _ = try await insurance.decider.adjudicate(
+                id, file, citing: [], review: OfficerReview(isDenial: true),
+                by: try insurance.parties.responsibleOfficer(entry.officer))
+        }
+        insurance.jobs.add(.survey)
+        try await stage.officer.wait(later.path, for: "reopened")
+        try await stage.network.eventually("the note is dropped") {
+            try insurance.replacedDecisions.names().isEmpty
+        }
+    }
+
+    private func correctAcrossAMerge(_ stage: Stage) async throws {
+        let line = Stage.line("F", "50")
+        let wrong = try await stage.submit(Stage.claim(line))
+        func correction(of id: String) -> String {
+            let related =
+                #","related":[{"claim":{"reference":"Claim/\#(id)"},"#
+                + #""relationship":{"coding":[{"code":"prior"}]}}]"#
+            return Stage.claim(line, patient: "kept", visit: nil, more: related)
+        }
+        try await stage.hospital.put("Patient", "kept", Stage.demographics)
+        for id in ["unknown", wrong.id] {
+            #expect(try await stage.clerk.status("/fhir/Claim/$submit", correction(of: id)) == 422)
+        }
+        let stored = try await stage.hospital.administrator.get("/fhir/Patient/41").json
+        let link = JSONObject([
+            "type": "replaced-by", "other": JSONObject.reference("Patient/kept"),
+        ])
+        let merged = String(decoding: stored.setting(["link": [link]]).bytes, as: UTF8.self)
+        let reply = try await stage.hospital.administrator.put("/fhir/Patient/41", json: merged)
+        try #require(reply.status == 200, "\(reply.text)")
+        #expect(try await !stage.submit(correction(of: wrong.id)).codes.contains("duplicate"))
+        #expect(try await stage.clerk.get(wrong.path).json.at("status") == "cancelled")
     }
 }

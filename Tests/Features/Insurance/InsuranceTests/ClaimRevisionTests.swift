@@ -23,6 +23,7 @@ import Testing
             try await coordinate(stage)
             try await decideTwice(stage)
             try await billADisputedServiceAgain(stage)
+            try await billAStayToBothInsurers(stage)
         }
     }
 
@@ -69,6 +70,20 @@ import Testing
         #expect(try await stage.officer.step(late.path + "/decision").at("benefit") == "80.00")
         try await stage.network.agree()
         #expect(try await northstar.step(early.path + "/decision").at("benefit") == "20.00")
+    }
+
+    private func billAStayToBothInsurers(_ stage: Stage) async throws {
+        func stay(from day: String) -> String {
+            #""productOrService":{"coding":[{"code":"STAY"}]},"#
+                + #""servicedPeriod":{"start":"2025-05-\#(day)","end":"2025-05-10"},"#
+                + #""net":{"value":100,"currency":"USD"}"#
+        }
+        #expect(try await stage.submit(Stage.claim(stay(from: "01"))).codes.first == "approved")
+        try await stage.network.agree()
+        for line in [stay(from: "03"), Stage.line("STAY", "10", on: "2025-05-02")] {
+            let again = try await stage.submit(Stage.claim(line, to: "Northstar"))
+            #expect(again.codes.first == "pending" && again.codes.contains("overlap"))
+        }
     }
 
     private func decideTwice(_ stage: Stage) async throws {

@@ -127,7 +127,7 @@ struct Participant: Sendable {
             try await $0.prescribe()
         },
         .init(
-            InsuranceFeature.self, stores: ["withdrawn-bills"],
+            InsuranceFeature.self, stores: ["withdrawn-bills", "replaced-decisions"],
             idleRoutes: [
                 "/claims/{id}/appeal", "/claims/{id}/confirm", "/claims/{id}/pay",
                 "/claims/{id}/secondary", "/claims/{id}/reopen", "/claims/{id}/refund",

@@ -35,6 +35,8 @@ final class InsuranceService: Sendable {
     let cases: CaseIndex
     /// The claims whose provider last said that the patient no longer permits the bill.
     let withdrawnBills: FeatureStore<Bool>
+    /// By claim, the versions of its file whose dependent claims may have yet to be reopened.
+    let replacedDecisions: FeatureStore<Set<UInt32>>
 
     /// The size limit of a note, a statement or a payment's reference.
     static let textBytesMax = 4_000
@@ -43,6 +45,7 @@ final class InsuranceService: Sendable {
         main = context.ledgers.main
         cases = CaseIndex(context.records.state, at: context.access.member)
         withdrawnBills = try FeatureStore(BillWithholder.declaration, context)
+        replacedDecisions = try FeatureStore(ClaimReverser.declaration, context)
         access = context.access
         records = context.records
         clock = context.clock

@@ -99,7 +99,7 @@ extension InsuranceWorker: PrimaryWorker {
             case .refile(let ids): try await insurance.refiler.refile(ids)
             case .book(let id): try await insurance.reverser.book(id)
             case .revisit(let id, let version):
-                try await insurance.reverser.revisit(after: id, fileVersion: version)
+                try await insurance.reverser.finishReplacing(id, fileVersion: version)
             case .erase:
                 try await insurance.eraser.eraseOrphans()
                 try await insurance.eraser.eraseFiles()
@@ -134,6 +134,9 @@ extension InsuranceWorker: PrimaryWorker {
             if try insurance.refiler.needsRefiling(id, entry) { old.append(id) }
         }
         if !old.isEmpty { insurance.jobs.add(.refile(old)) }
+        for (id, versions) in try insurance.replacedDecisions.all() {
+            for version in versions { insurance.jobs.add(.revisit(id, fileVersion: version)) }
+        }
     }
 
     private func catchUp(_ id: Identifier, _ entry: WireInsuranceEntry) async throws {

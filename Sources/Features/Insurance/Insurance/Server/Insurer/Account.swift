@@ -42,6 +42,11 @@ struct Account: Sendable {
 
     func nextTurn(_ key: InsuranceKey) -> Digest { key.token("turn", name, "\(turns)") }
 
+    /// The insurer's token for one day of a service.
+    func token(of identity: String, _ key: InsuranceKey) -> Digest {
+        key.token("insured-service", name, identity)
+    }
+
     mutating func include(_ id: Identifier) {
         guard claims[id] == nil else { return }
         claims[id] = Part()

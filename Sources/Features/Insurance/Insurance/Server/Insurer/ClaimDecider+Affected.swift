@@ -21,7 +21,8 @@ extension ClaimDecider {
         var before = after
         before[id] = old
         let new = after[id]
-        var years: Set<Int> = old.usage == (new?.usage ?? [:]) ? [] : old.years
+        let freed = try freedServices(of: content, result, on: account)
+        var years: Set<Int> = freed.isEmpty && old.usage == (new?.usage ?? [:]) ? [] : old.years
         let hasAuthorisations = old.hasAuthorisations || new?.hasAuthorisations == true
         let plan = try await self.plan(ofPolicy: outcome.policy)
         let order = account.order
@@ -35,14 +36,17 @@ extension ClaimDecider {
             let (bill, decided) = try file.decided
             let stored = decided.adjudication
             guard stored.status != .pending else { continue }
-            func recalculated(_ entries: [Identifier: AccountEntry]) -> Adjudication {
+            func recalculated(_ entries: [Identifier: AccountEntry], freeing: Set<String> = [])
+                -> Adjudication
+            {
                 var facts = ClaimFacts(keeping: stored, of: bill)
+                facts.duplicates.subtract(freeing)
                 for claim in order where claim != other {
                     if let part = entries[claim] { facts.addAmounts(of: part) }
                 }
                 return plan.adjudicate(bill, facts, review: file.review ?? OfficerReview())
             }
-            let proposal = recalculated(after)
+            let proposal = recalculated(after, freeing: freed)
             guard proposal.shares != stored.shares,
                 entry.status == .pending || proposal.shares != recalculated(before).shares
             else { continue }
@@ -51,6 +55,18 @@ extension ClaimDecider {
             if entry.status != .pending { affected.append(other) }
         }
         return affected
+    }
+
+    /// The identities that a decision accepted and that no claim holds now. Whatever was denied as
+    /// their duplicate may be owed after all.
+    private func freedServices(of claim: ClaimContent, _ result: Adjudication, on account: Account)
+        throws -> Set<String>
+    {
+        let key = try store.key
+        let parts = zip(claim.lines, result.lines).flatMap { $0.parts(in: $1) }
+        return try Set(parts.filter(\.isAccepted).compactMap(\.line.identity)).filter {
+            try state.overlay.claim(holding: account.token(of: $0, key)) == nil
+        }
     }
 
     private func plan(ofPolicy number: String?) async throws -> InsurancePlan {

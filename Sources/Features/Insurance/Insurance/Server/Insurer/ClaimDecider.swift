@@ -225,12 +225,16 @@ struct ClaimDecider: InsurancePart {
         var file = draft.file
         file.usage = Account.Usage(account: account.name)
         // A pending secondary claim leaves the primary token free for a primary claim.
-        let count = result.status == .pending ? 2 : Int.max
+        let isPending = result.status == .pending
         var services = [Data]()
         for (line, outcome) in zip(draft.content.lines, result.lines) {
             for (part, isAccepted) in line.parts(in: outcome) where isAccepted {
-                let free: [Digest] = part.identity.flatMap { tokens[$0] } ?? []
-                services += free.prefix(count).map { $0.bytes.field }
+                var free = Array(
+                    (part.identity.flatMap { tokens.first[$0] } ?? []).prefix(isPending ? 2 : .max))
+                for identity in part.identities.dropFirst() {
+                    free += (tokens.later[identity] ?? []).prefix(isPending ? 1 : .max)
+                }
+                services += free.map { $0.bytes.field }
             }
         }
         return try await commit(
@@ -272,51 +276,6 @@ struct ClaimDecider: InsurancePart {
         }
         insurance.accountBook.remember(changed)
         return ClaimReport(revision: entry.revision + 1, outcome: file.outcome)
-    }
-
-    /// By identity, the tokens that each day of a claim takes if it is accepted. The days that
-    /// other claims hold, and the lines that lack tokens, are noted in `facts`.
-    private func freeTokens(
-        _ draft: DecisionDraft, on account: Account, noting facts: inout ClaimFacts
-    ) throws -> [String: [Digest]] {
-        let key = try store.key
-        let all = draft.file.submission.dayTokens
-        var tokens: [String: [Digest]] = [:]
-        for line in draft.content.lines where draft.content.use == .claim && line.identity != nil {
-            guard let sent = all[line.sequence] else {
-                throw NodeError(.badRequest, "line \(line.sequence) has no service token")
-            }
-            if sent.count < line.identities.count { facts.unchecked.insert(line.sequence) }
-            for (offset, identity) in line.identities.enumerated() {
-                let own = key.token("insured-service", account.name, identity)
-                tokens[identity] = try freeTokens(
-                    own: own, sent: sent.dropFirst(offset).first, draft)
-                if tokens[identity] == nil { facts.duplicates.insert(identity) }
-            }
-        }
-        return tokens
-    }
-
-    /// The tokens that one day takes; `nil` for a duplicate.
-    ///
-    /// A secondary claim also takes the primary token if that is free, so that nobody pays the
-    /// whole service after it.
-    private func freeTokens(own: Digest, sent: ClaimSubmission.Tokens?, _ draft: DecisionDraft)
-        throws -> [Digest]?
-    {
-        let overlay = state.overlay
-        func isFree(_ token: Digest) throws -> Bool {
-            try overlay.claim(holding: token) ?? draft.id == draft.id
-        }
-        guard try isFree(own) else { return nil }
-        guard let sent else { return [own] }
-        guard let primary = Digest(hex: sent.primary), let secondary = Digest(hex: sent.secondary)
-        else { throw NodeError(.badRequest, "a service token is malformed") }
-        if draft.content.isSecondary {
-            guard try isFree(secondary) else { return nil }
-            return [own, secondary] + (try isFree(primary) ? [primary] : [])
-        }
-        return try isFree(primary) ? [own, primary] : nil
     }
 
     /// A file's next version, and how a command names it.

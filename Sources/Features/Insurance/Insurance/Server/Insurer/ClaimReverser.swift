@@ -7,6 +7,8 @@ import InsuranceContract
 struct ClaimReverser: InsurancePart {
     let insurance: InsuranceService
 
+    static let declaration = StoreDeclaration("replaced-decisions")
+
     /// An officer puts a decided claim back into the queue, also after its payment.
     @discardableResult
     func reopen(_ reader: RecordReader, _ id: String, note: String) async throws -> ClaimView {
@@ -85,11 +87,25 @@ struct ClaimReverser: InsurancePart {
         }
     }
 
+    /// Notes that a decision is about to be replaced, so that a restart does not lose what follows.
+    func willReplace(_ id: Identifier, fileVersion: UInt32) throws {
+        try insurance.replacedDecisions.update(id) { $0 = ($0 ?? []).union([fileVersion]) }
+    }
+
+    /// Reopens what rested on a replaced decision, and then drops the note of it.
+    func finishReplacing(_ id: Identifier, fileVersion: UInt32) async throws {
+        try await revisit(after: id, fileVersion: fileVersion)
+        try insurance.replacedDecisions.update(id) { versions in
+            versions?.remove(fileVersion)
+            if versions?.isEmpty == true { versions = nil }
+        }
+    }
+
     /// Reopens the claims whose amounts rest on a decision that no longer stands. The caller must
     /// hold no claim's lock.
     ///
     /// - Parameter fileVersion: the version of the claim's file that has that decision.
-    func revisit(after id: Identifier, fileVersion: UInt32) async throws {
+    private func revisit(after id: Identifier, fileVersion: UInt32) async throws {
         guard try ClaimsContract.reverses(state.overlay) else { return }
         var earlier = try await ledger.entry(id)
         earlier.fileVersion = fileVersion

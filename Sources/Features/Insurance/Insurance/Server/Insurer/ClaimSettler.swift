@@ -60,6 +60,7 @@ struct ClaimSettler: InsurancePart {
             let cited = try await insurance.citedCopies.resources(
                 insurance.citedCopies.currentEvidence(id, entry, file), of: entry,
                 bill: file.submission.claim)
+            try insurance.reverser.willReplace(id, fileVersion: entry.fileVersion)
             _ = try await insurance.decider.adjudicate(
                 id, file, citing: cited, review: review, by: reader.request.caller)
             return (id, entry)
@@ -68,7 +69,7 @@ struct ClaimSettler: InsurancePart {
             let version = replaced.entry.fileVersion
             // The decision stands. The worker tries again, and reports what fails.
             do {
-                try await insurance.reverser.revisit(after: replaced.id, fileVersion: version)
+                try await insurance.reverser.finishReplacing(replaced.id, fileVersion: version)
             } catch {
                 insurance.jobs.add(.revisit(replaced.id, fileVersion: version))
             }

@@ -170,23 +170,46 @@ struct ClaimSubmitter: InsurancePart {
     {
         for related in claim.items("related") {
             guard !related.codes("relationship").contains("associated") else { continue }
-            for row in try await claims(named: related, reader) {
+            let named = try await claims(named: related, reader)
+            guard !named.isEmpty || related.reference("claim")?.literal == nil else {
+                throw NodeError(
+                    .unprocessable, "Claim.related.claim names no claim that you can read",
+                    hint: "check its id; if nothing is to be replaced, leave it out or set the "
+                        + "relationship to associated")
+            }
+            for row in named {
                 guard let (id, entry) = try ledger.find(row.fhirID, isPolicy: false),
                     Identifier(entry.record) == row.record, Identifier(entry.insurer) == insurer,
                     entry.status != .cancelled
                 else { continue }
                 let earlier = try JSONDocument(parsing: try await submitted(entry).content).root
                 guard earlier["use"]?.string == claim["use"]?.string,
-                    earlier.reference("patient")?.literal == claim.reference("patient")?.literal,
                     try readable({
                         try ClaimContent(earlier).isSecondary == ClaimContent(claim).isSecondary
                     })
                 else { continue }
+                guard try isSamePatient(earlier, claim) else {
+                    guard related.codes("relationship").contains("prior") else { continue }
+                    throw NodeError(
+                        .unprocessable, "the claim to be corrected is for another patient",
+                        hint: "cancel that claim, and submit this one as a new claim")
+                }
                 try ledger.requireCancellable(entry)
                 return id
             }
         }
         return nil
+    }
+
+    /// Whether two Claims name the same Patient, or two that were merged.
+    private func isSamePatient(_ earlier: JSONView, _ claim: JSONView) throws -> Bool {
+        let (old, new) = (earlier.reference("patient"), claim.reference("patient"))
+        guard old?.literal != new?.literal else { return true }
+        guard let id = new?.id(ofType: "Patient"),
+            let patient = try records.index.found(type: "Patient", fhirID: id)
+        else { return false }
+        let ids = [id] + (try records.index.merged(with: patient.row).map(\.row.fhirID))
+        return ids.contains { $0 == old?.id(ofType: "Patient") }
     }
 
     private func claims(named related: JSONView, _ reader: RecordReader) async throws
