@@ -1,6 +1,11 @@
+import Contracts
+import FeatureKit
 import Foundation
 import Identity
 import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import SupplyChainContract
 import Testing
 
 @testable import NodeTestSupport
@@ -20,6 +25,53 @@ import Testing
             try await aReadingConcernsWhatWasInsideThen(maker)
             try await shippingExpiredPacksAsksFirst(maker)
         }
+    }
+
+    @Test func holdsAndDeclarationsWaitForTheActivation() async throws {
+        let asReleased = { (configuration: inout NodeConfiguration) in
+            configuration.founding.earlierVersions[.packs] = Packs.channelsVersion
+        }
+        try await TestNetwork.with(["Maker"], configure: asReleased) { network in
+            let maker = try await network[0].enrol(.supplyChainOfficer)
+            let product = #"{"gtin":"\#(PackLedger.gtin)","name":"Insulin"}"#
+            let registered = try await maker.post("/api/v1/packs/products", json: product)
+            try #require(registered.status == 200)
+            let packs = ["O1", "O2"]
+            let theft = event("inspecting", 2, list(["O1"]) + #","disposition":"stolen""#)
+            let wrong = event("destroying", 1, list(["O2"]))
+            try await capture([commissioning(packs), wrong], as: maker)
+            for early in [theft, declaration(of: wrong)] {
+                let job = try await maker.post("/epcis/capture", json: early)
+                #expect(job.shows(#""success":false"#, "cairn network activate"))
+            }
+            try await activateFacts(network[0])
+            let job = try await capture([theft, declaration(of: wrong)], as: maker)
+            #expect(try await verdicts(packs, maker) == ["stolen", "destroyed"])
+            for reply in [job, try await maker.get("/api/v1/packs/events")] {
+                #expect(reply.shows("whatever it did before version 3"))
+            }
+            try await capture([declaration(of: theft)], as: maker)
+            #expect(try await verdicts(["O1"], maker) == ["genuine"])
+        }
+    }
+
+    private func activateFacts(_ member: TestMember) async throws {
+        var version = WireContractVersion()
+        version.contract = Packs.name.rawValue
+        version.version = Packs.factsVersion
+        var command = WireMembersCommand()
+        command.activate.versions = [version]
+        command.activate.height = member.node.engine.head.tip.height + 8
+        command.activate.release = "1"
+        try await member.administrator.stamp("members", Wire.encode(command), version: 2)
+        while member.node.engine.head.tip.height <= command.activate.height {
+            try await member.put("Patient", "p\(member.node.engine.head.tip.height)")
+        }
+    }
+
+    private func declaration(of event: String) -> String {
+        String(event.dropLast())
+            + #","errorDeclaration":{"declarationTime":"2026-01-02T00:00:00Z"}}"#
     }
 
     private func stolenAndDamagedPacksAreNotGenuine(_ maker: TestPerson) async throws {
@@ -51,10 +103,7 @@ import Testing
             as: maker)
         try await pharmacist.wait("/api/v1/packs/stock", for: #""available":1"#)
         #expect(try await verdicts(["N1", "N2"], maker) == ["genuine", "destroyed"])
-        let declaration =
-            String(wrong.dropLast())
-            + #","errorDeclaration":{"declarationTime":"2026-01-02T00:00:00Z"}}"#
-        #expect(try await capture([declaration], as: maker).shows(#""appliedEvents":1"#))
+        #expect(try await capture([declaration(of: wrong)], as: maker).shows(#""appliedEvents":1"#))
         #expect(try await verdicts(["N2"], maker) == ["genuine"])
     }
 

@@ -179,16 +179,78 @@ import Testing
         #expect(try ledger.state.holding(Self.lot, of: PackLedger.members[0])?.available == 5)
     }
 
-    @Test func aLateHoldFollowsAPackIntoItsChannel() throws {
-        var net = try PackNetwork()
-        net.forge(.contracts, PackLedger.versions, on: "main")
-        net.forge(.contracts, PackLedger.versions, on: "a")
+    @Test func olderPacksCarryOnAfterTheActivation() throws {
+        var ledger = try stocked(activates: false)
+        try ledger.apply(by: 0) {
+            $0.ship.units = [Self.box, Self.loose].packed.field
+            $0.ship.recipient = Self.buyer.bytes.field
+        }
+        try ledger.apply(by: 1) { $0.receive = Self.loose.bytes.field }
+        ledger.activateFacts()
+        let product = PackToken.product(PackLedger.gtin)
+        #expect(try ledger.record(.warm, Self.loose, minute: 5, subject: product) == nil)
+        #expect(try ledger.verdict(Self.loose) == .coldChainBroken)
+        #expect(try ledger.record(.receive, Self.box, minute: 10, by: 1) == nil)
+        #expect(try ledger.record(.dispense, Self.pack, minute: 20, by: 1) == nil)
+        #expect(try ledger.verdict(Self.pack) == .alreadyDispensed)
+        let states = try FactHistory.tokens.compactMap { try ledger.state.pack($0) }
+        let units = Dictionary(uniqueKeysWithValues: zip(FactHistory.tokens, states))
+        try PackLedger.checkBooks(units, lots: [Self.lot], ledger.state)
+    }
+
+    @Test func aStolenPackIsNotDispensedOnPrescription() throws {
+        var ledger = try stocked()
+        #expect(try ledger.apply(by: 0) { $0.record = Self.theft(of: ["0"]) } == nil)
+        let nowMs = ledger.nowMs
+        #expect(throws: Refusal(.packStolen)) {
+            try Packs.dispense(
+                pack: Self.pack, fill: [7], by: PackLedger.members[0], atMs: nowMs,
+                state: &ledger.state)
+        }
+    }
+
+    private static func theft(of serials: [String]) -> WireRecordFact {
         var record = WireRecordFact()
-        record.units = PackLedger.pack("0") + PackLedger.pack("1")
+        record.units = Data(serials.flatMap(PackLedger.pack))
         record.fact.kind = .hold
         record.fact.hold = .stolen
         record.fact.event = PackLedger.event(minute: 1).bytes.field
         record.fact.atMs = 1
+        return record
+    }
+
+    /// The reasons are those of a program that cannot decode the fields.
+    @Test func newFieldsInProofsAreRefusedUntilTheActivation() throws {
+        var net = try PackNetwork()
+        try net.cross("a", by: 0, .send(PackLedger.pack("0")))
+        try net.settle("a")
+        var ahead = net
+        ahead.forge(.contracts, PackLedger.versions, on: "main")
+        try ahead.apply(on: "main", by: 0) { $0.record = Self.theft(of: ["0"]) }
+        let next = try ahead["a"].packLink("a").received
+        let proof = try ahead.proofOfMain(.packTransfer("a", next))
+        #expect(try ahead.cross("a", on: "a", .deliver(proof)) == .proofInvalid)
+        ahead.forge(.contracts, PackLedger.versions, on: "a")
+        #expect(try ahead.cross("a", on: "a", .deliver(proof)) == nil)
+
+        net.forge(.contracts, PackLedger.versions, on: "a")
+        try net.apply(on: "a", by: 0) { $0.record = Self.theft(of: ["0"]) }
+        try net.anchor("a")
+        try net.freeze("a")
+        var packs = WireWithdrawPacks()
+        packs.held = PackLedger.pack("0")
+        #expect(try net.cross("a", by: 0, .withdraw(packs)) == .malformed)
+        #expect(try net.withdraw(Self.pack, from: "a", by: 0) == .proofInvalid)
+        net.forge(.contracts, PackLedger.versions, on: "main")
+        #expect(try net.withdraw(Self.pack, from: "a", by: 0) == nil)
+        #expect(try net["main"].pack(Self.pack)?.hold == .stolen)
+    }
+
+    @Test func aLateHoldFollowsAPackIntoItsChannel() throws {
+        var net = try PackNetwork()
+        net.forge(.contracts, PackLedger.versions, on: "main")
+        net.forge(.contracts, PackLedger.versions, on: "a")
+        var record = Self.theft(of: ["0", "1"])
         #expect(try net.cross("a", by: 0, .send(PackLedger.pack("0"))) == nil)
         #expect(try net.apply(on: "main", by: 0) { $0.record = record } == nil)
         #expect(try net.cross("a", by: 0, .send(PackLedger.pack("1"))) == .packStolen)

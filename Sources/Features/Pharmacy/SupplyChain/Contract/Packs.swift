@@ -43,7 +43,8 @@ package enum Packs: LedgerContract {
             throw Refusal(.malformed)
         }
         if command.steps.contains(where: { if case .cross = $0.step { true } else { false } }),
-            try !ContractVersions.isActive(name.rawValue, channelsVersion, state)
+            try !ContractVersions.isActive(name.rawValue, channelsVersion, state),
+            try !keepsFacts(state)
         {
             throw Refusal(.malformed)
         }

@@ -200,7 +200,7 @@ struct CapturePlan {
         return EventEffect(
             .noEffect,
             item.hasOriginal
-                ? "the event has no dated effect to undo, and will have none"
+                ? "the event has no dated effect to undo; \(SupplyChain.undatedStays)"
                 : "no stored event matches it; one that arrives later will not count")
     }
 }

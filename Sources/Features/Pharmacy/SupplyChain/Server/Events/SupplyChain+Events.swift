@@ -13,6 +13,8 @@ struct EventLine: Codable, Sendable {
 /// This member's stored events, and their error declarations.
 extension SupplyChain {
     static let finalRecall = "a recall cannot be withdrawn"
+    static let undatedStays =
+        "whatever it did before version \(Packs.factsVersion) of the contract packs stays"
     /// Alternatives in one query.
     private static let soughtMax = 500
 
@@ -50,11 +52,15 @@ extension SupplyChain {
             return EventEffect(
                 .waiting, (entry.name.isRetraction ? "its correction waits: " : "") + obstacle)
         }
-        if isDeclared { return .declared }
         guard let home = try? ledgers.require(meaning.event.channel) else {
+            if isDeclared { return .declared }
             return EventEffect(.noEffect, "this node has no copy of its channel")
         }
         let report = try EventReport(meaning, by: member, on(home).sharedOverlay)
+        if isDeclared {
+            guard report.lacksFacts else { return .declared }
+            return EventEffect(.retracted, "it was declared an error; \(Self.undatedStays)")
+        }
         if entry != nil, report.lacksFacts {
             return EventEffect(.waiting, "what it waited for has arrived, and it is next")
         }
