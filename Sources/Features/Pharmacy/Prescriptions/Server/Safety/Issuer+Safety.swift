@@ -1,5 +1,6 @@
 import CairnKit
 import Formulary
+import PrescriptionsContract
 import Sharing
 
 extension Issuer.Source {
