@@ -611,7 +611,7 @@ let testing: [Target] = [
         "Features/Privacy", "PromiseTests",
         ["AdminCLI", "CairnServer", "ChannelTestSupport", "LocalEtcd"]),
     tests("App", "CommandLineTests", ["TestSupport", "cairn"]),
-    tests("API", "GatewayTests", ["CairnServer", "StandardContracts", "TestSupport"]),
+    tests("API", "GatewayTests", ["CairnServer", "NodeTestSupport", "StandardContracts"]),
     tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "StandardContracts", "TestSupport"]),
     // Run cairn-sim, which lies beside them.
     .testTarget(name: "SimulationTests", dependencies: ["TestSupport"], swiftSettings: unoptimised),

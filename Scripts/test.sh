@@ -47,7 +47,8 @@ Scripts/check-deploy.sh &>.build/check-deploy.out &
 checking=$!
 
 step "build"
-swift_build --build-tests --disable-xctest || exit 1
+# The optimised build refuses an undeclared import, even of a test.
+swift_build --build-tests --disable-xctest --explicit-target-dependency-import-check error || exit 1
 # Once more, so that the output ends with the findings.
 wait "$linting" || Scripts/lint.sh || exit 1
 wait "$installing" || [ -z "${CI:-}" ] || exit 1
