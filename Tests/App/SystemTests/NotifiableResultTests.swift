@@ -13,7 +13,7 @@ import Testing
         .positive: [
             ("ST", "Detected", ""), ("TX", "POSITIVE", "A"), ("ST", "Reactive", ""),
             ("CE", "260373001^^SCT", ""), ("CWE", "P1^^L^10828004^^SCT", ""), ("NM", "23", "POS"),
-            ("ST", "", "DET"), ("ST", "nachgewiesen", ""),
+            ("ST", "", "DET"), ("ST", "nachgewiesen", ""), ("ST", "DETECTED (Ct 22.4)", "A"),
         ],
         .negative: [
             ("ST", "Not detected", ""), ("TX", "nicht nachgewiesen", ""), ("ST", "", "NEG"),
@@ -28,17 +28,26 @@ import Testing
         .positive: [
             ("CE", "27268008^^SCT", ""), ("CWE", "S1^^L^27268008^Salmonella^SCT", "A"),
             ("ST", "Salmonella spp. isolated", ""), ("TX", "Neisseria meningitidis", ""),
-            ("ST", "Salmonella Typhi", ""),
+            ("ST", "Salmonella Typhi", ""), ("ST", "Neisseria meningitidis serogroup B", ""),
+            ("ST", "Shigella and Salmonella spp. isolated", ""),
         ],
         .negative: [
             ("ST", "No Salmonella isolated", ""), ("TX", "Salmonellen nicht nachgewiesen", ""),
             ("ST", "No Salmonella, Shigella or Campylobacter isolated", ""),
             ("ST", "Negative for Salmonella", ""), ("ST", "Escherichia coli", "A"),
+            ("ST", "No Salmonella, Shigella, Campylobacter or E. coli O157 isolated", ""),
+            ("ST", "Salmonella, Shigella and Campylobacter NOT isolated", ""),
+            ("ST", "Culture negative for Salmonella and Shigella", ""),
+            ("ST", "No malaria parasites seen", ""),
+            ("ST", "Clear lungs. No evidence of active tuberculosis.", ""),
         ],
         .unclear: [
             ("ST", "Salmonella cannot be excluded", ""), ("ST", "Salmonella (-)", ""),
             ("CE", "27268008^^SCT", "NEG"), ("CE", "27268008^Salmonella not found^SCT", ""),
-            ("ST", "No Shigella, Salmonella isolated", ""),
+            ("ST", "No Shigella, Salmonella isolated", ""), ("ST", "Mycobacterium bovis", "A"),
+            ("ST", "No Shigella isolated. Salmonella spp. isolated.", ""),
+            ("ST", "Salmonella isolated, no Shigella or Campylobacter", ""),
+            ("ST", "No growth. Salmonella isolated", ""),
         ],
     ]
 
@@ -53,10 +62,12 @@ import Testing
             let shapes = (isCulture ? Self.ofCulture : Self.ofListedTest)[truth] ?? []
             let shape = try #require(shapes.randomElement(using: &random))
             let code = isCulture ? "625-4" : "94500-6"
+            // An organism is a finding only as the value of the culture itself.
+            let layouts = isCulture && truth == .positive ? 2 : 4
             let records =
                 try Bool.random(using: &random)
                 ? hl7(shape, code, tables)
-                : fhir(shape, code, layout: .random(in: 0..<4, using: &random))
+                : fhir(shape, code, layout: .random(in: 0..<layouts, using: &random))
             let all = try records.map { try JSONDocument(parsing: $0).root }
             let verdicts =
                 judge.verdicts(of: all[0], members: Array(all.dropFirst()))
@@ -67,18 +78,49 @@ import Testing
     }
 
     @Test func aConclusionIsReportedOnceAndImmunityNever() throws {
-        func read(_ text: String) throws -> JSONView {
-            try JSONDocument(parsing: Array(text.utf8)).root
-        }
         let judge = ResultJudge(.standard)
         let organism = concept("27268008^^SCT")
         let report = try read(
             #"{"resourceType":"DiagnosticReport","conclusionCode":[\#(organism)]}"#)
-        let isolate = try read(#"{"valueCodeableConcept":\#(organism)}"#)
+        let isolate = try read(#"{"code":{"text":"Organism"},"valueCodeableConcept":\#(organism)}"#)
         #expect(judge.verdicts(of: report).map(\.sign) == [.positive])
         #expect(judge.verdicts(of: report, members: [isolate]).isEmpty)
         let immune = try read(#"{"code":{"text":"Rubella IgG"},"valueString":"positive"}"#)
         #expect(judge.verdicts(of: immune).isEmpty)
+    }
+
+    @Test func aValueIsJudgedWithWhatStandsBesideIt() throws {
+        let judge = ResultJudge(.standard)
+        func text(_ value: String) -> String { #""valueString":"\#(value)""# }
+        func note(_ text: String) -> String { #","note":[{"text":"\#(text)"}]"# }
+        let number = #""valueQuantity":{"value":0.12,"unit":"index"}"#
+        let abnormal = #","interpretation":[{"coding":[{"code":"A"}]}]"#
+        let parent = #","derivedFrom":[{"type":"Observation","display":"Salmonella enterica"}]"#
+        let cases: [(test: String, stated: String, sign: ResultSign?)] = [
+            ("X^Exposure to^L", text("Neisseria meningitidis"), .unclear),
+            ("X^Previous culture^L", text("Salmonella isolated"), .unclear),
+            ("625-4^^LN", text("No growth") + note("Addendum: Salmonella isolated"), .unclear),
+            ("625-4^^LN", text("S. Infantis isolated") + abnormal, .unclear),
+            ("X^Ciprofloxacin^L", text("S") + parent, .unclear),
+            ("94309-2^^LN", text("Detected") + note("SARS-CoV-2 RNA detected"), .positive),
+            ("94500-6^^LN", text("Negative") + note("This does not rule out COVID-19."), nil),
+            ("94500-6^^LN", text("Pending") + #","status":"registered""#, nil),
+            ("13950-1^^LN", number + #","referenceRange":[{"text":"<0.80"}]"#, nil),
+            ("X^Rubella screen^L", text("Immune"), nil),
+            ("X^COVID-19 vaccinated^L", text("Yes"), nil),
+        ]
+        for (test, stated, sign) in cases {
+            let result = try read(#"{"code":\#(concept(test)),\#(stated)}"#)
+            let signs = judge.verdicts(of: result).map(\.sign)
+            #expect(signs.first { $0 != .negative } == sign, "\(test) \(stated)")
+        }
+        let titre = try read(
+            #"{"valueRatio":{"numerator":{"value":1},"denominator":{"value":160}}}"#)
+        #expect(ResultJudge.summary(of: titre) == ["Result: 1:160"])
+    }
+
+    private func read(_ text: String) throws -> JSONView {
+        try JSONDocument(parsing: Array(text.utf8)).root
     }
 
     /// The report, and then its Observations.

@@ -1,3 +1,4 @@
+import Contracts
 import FHIR
 import Identity
 @testable import NodeTestSupport
@@ -40,12 +41,38 @@ extension ReportingStory {
         try await officer.wait(api + "/cases", for: "Observation/swab", CaseReport.reviewed)
         #expect(try await !doctor.page("/api/v1/inbox").contains("case-question"))
 
-        // A changed result is asked about again.
-        try await result("stool", "625-4", #""valueString":"No growth""#, status: "corrected")
+        // A changed result is asked about again, and its report stands until somebody denies it.
+        try await result("stool", "625-4", #""valueString":"See below""#, status: "corrected")
         try await result("swab", "48508-6", #""valueString":"borderline""#, status: "corrected")
-        try await doctor.wait(queue, for: #""total":1"#, "borderline")
+        try await doctor.wait(queue, for: #""total":2"#, "borderline", "See below")
+        #expect(try copies().count == 2)
+        try await result("stool", "625-4", #""valueString":"No growth""#, status: "corrected")
+        let again = try await doctor.wait(queue, for: #""total":1"#, "borderline")
+        let denial = queue + "/" + (try required(again.json.at("questions.id")))
+        #expect(try await doctor.post(denial, json: #"{"isCase":false}"#).status == 200)
         try await network.eventually("both are retracted") { try copies().isEmpty }
-        try await result("swab", "48508-6", equivocal, status: "entered-in-error")
+
+        // Another result of its panel denies it.
+        try await result("growth", "625-4", #""valueString":"Not isolated""#)
+        try await result("isolate", "625-4", #""valueString":"Pending""#, status: "registered")
+        try await result(
+            "panel", "625-4",
+            #""hasMember":[{"reference":"Observation/growth"},{"reference":"Observation/isolate"}]"#
+        )
+        try await result("isolate", "625-4", #""valueString":"Salmonella""#)
+        try await doctor.wait(queue, for: #""total":1"#, "Not isolated")
+        #expect(try copies().isEmpty)
+
+        // No doctor may read it.
+        try await privacy.label("Observation", "isolate", as: "psy")
+        try await privacy.setPolicy(restricting: .all)
+        for person in [doctor, privacy] {
+            try await person.wait(queue, for: #""chart":"ada""#, "Ada")
+            #expect(try await !person.page(queue).contains("Salmonell"))
+            #expect(try await person.get("/api/v1/inbox").shows("case-question"))
+        }
+        try await privacy.setPolicy()
+        try await result("isolate", "625-4", equivocal, status: "entered-in-error")
         try await doctor.wait(queue, for: #""total":0"#)
     }
 }

@@ -140,7 +140,7 @@ struct PublicHealthCommand: ParsableCommand {
         func call() throws -> PrintedCall {
             try PublicHealthRoutes.questions.call(query: ["offset": "\(offset)"]).printing { page in
                 let lines: [String] = page.questions.flatMap { entry -> [String] in
-                    ["\(entry.id)  \(entry.title)"] + (entry.result ?? []).map { "  \($0)" }
+                    ["\(entry.id)  \(entry.title)"] + entry.lines.map { "  \($0)" }
                 }
                 return lines + [page.words]
             }

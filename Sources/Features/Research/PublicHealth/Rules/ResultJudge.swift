@@ -20,7 +20,18 @@ struct ResultJudge: Sendable {
     private let pathogens: [(pathogen: Pathogen, entry: CodeList.Code)]
 
     /// In a test's name: it shows immunity, not illness.
-    private static let immunity: Set<String> = ["igg", "total", "immunity", "vaccine", "antitoxin"]
+    private static let immunity: Set<String> = ResultWords.phrases(
+        "igg,total,immunity,vaccine,vaccinated,vaccination,impfung,antitoxin")
+    /// In a test's name or as its code: an organism as its value was found.
+    private static let identifying = ResultWords.phrases(
+        "culture,kultur,stuhlkultur,blutkultur,identified,identification,isolate,smear,microscopy,"
+            + "600-7,606-4,625-4,543-9,630-4,6463-4,11475-1,41852-5,42803-7,43409-2")
+    /// In a test's name: its value is not what was found this time.
+    private static let indirect = ResultWords.phrases(
+        "target,requested,ordered,reason,suspected,previous,past,history,exposure,contact")
+    /// A test with only these in its name may be about the result beside it.
+    private static let general = ResultWords.phrases(
+        "result,final,growth,culture,interpretation,ergebnis,befund,wachstum")
     private static let otherCategories: Set<String> = [
         "survey", "social-history", "imaging", "RAD",
     ]
@@ -40,7 +51,8 @@ struct ResultJudge: Sendable {
             $0.isICD10 ? String($0.code.prefix(3)) : $0.code
         }
         let names: [[String]] = known.flatMap { $0.names + $0.hints }
-        return Array(Set(codes + names.compactMap { name in name.max { $0.count < $1.count } }))
+        let longest = names.compactMap { name in name.max { $0.count < $1.count } }
+        return Array(Set(codes + known.compactMap(\.culture) + longest))
     }
 
     /// Whether a result with these index entries may have a verdict.
@@ -49,6 +61,7 @@ struct ResultJudge: Sendable {
             switch entry.value {
             case .token(let system?, let code):
                 return listed([CodeList.Code(system: system, code: code)]) != nil
+                    || pathogens.contains { $0.pathogen.culture == code }
             case .text(let text) where entry.parameter == "_content":
                 return !named(in: ResultWords.words(text)).isEmpty
             default: return false
@@ -65,6 +78,30 @@ struct ResultJudge: Sendable {
         return entry.map { [Verdict($0, .positive)] } ?? []
     }
 
+    /// One for each of the list's entries, as a record was reported. Silence does not deny them.
+    func review(_ record: JSONView, members: [JSONView]) -> [Verdict] {
+        let stated = verdicts(ofRecord: record, members: members)
+        let ofMembers = members.flatMap { verdicts(of: $0) }.filter { $0.sign != .unclear }
+        let isClear = Self.sign(of: record) == .negative || Self.namesOrganism(record)
+        guard record.resourceType != "Condition", !isClear else { return stated }
+        return stated
+            + list.included.map { Verdict($0, .unclear) }.filter { open in
+                !(stated + ofMembers).contains { $0.disease == open.disease }
+            }
+    }
+
+    /// Whether another result of the same panel denies what a result found.
+    func contradicts(_ sibling: JSONView, _ found: Verdict, of result: JSONView) -> Bool {
+        guard found.sign == .positive, !sibling.isVoid else { return false }
+        if let own = verdicts(of: sibling).first(where: { $0.disease == found.disease }) {
+            return own.sign == .negative
+        }
+        let name = Self.name(of: sibling)
+        let isSame = name == Self.name(of: result) && sibling["code"]?.code == result["code"]?.code
+        return Self.sign(of: sibling) == .negative
+            && (isSame || name.isSubset(of: Self.general) && !name.isEmpty)
+    }
+
     /// One for each disease, without those that a member reports by itself.
     ///
     /// - Parameter members: the Observations of its `hasMember` or `result`.
@@ -73,13 +110,20 @@ struct ResultJudge: Sendable {
         let parts = result.items("component") + contained.filter { !$0.isVoid }
         let standing = members.filter { !$0.isVoid }
         let ofMembers = standing.flatMap { verdicts(of: $0) }
-        let ofParts = parts.flatMap { verdicts(of: $0) }
+        let ofParts = parts.flatMap { part in
+            verdicts(of: part).map { found in
+                parts.contains { contradicts($0, found, of: part) }
+                    ? Verdict(found.condition, .unclear) : found
+            }
+        }
         var own = findings(in: result)
         for var test in tests(of: result) where !own.contains(where: { $0.disease == test.disease })
         {
             let isBelow = (ofParts + ofMembers).contains { $0.disease == test.disease }
             let unnamed = isBelow ? [] : (parts + standing).filter { verdicts(of: $0).isEmpty }
-            let below = unnamed.map { Self.sign(of: $0) ?? .unclear }
+            let below = unnamed.compactMap {
+                Self.sign(of: $0) ?? (Self.isPending($0) ? nil : .unclear)
+            }
             let isAnswered = isBelow || !members.isEmpty || Self.isPending(result)
             let silent: ResultSign? = isAnswered ? nil : .unclear
             guard let sign = Self.sign(of: result) ?? ResultSign.agreed(below) ?? silent else {
@@ -87,6 +131,10 @@ struct ResultJudge: Sendable {
             }
             if sign != .positive { test.sign = sign }
             own.append(test)
+        }
+        let positive = (own + ofParts).filter { $0.sign == .positive }.map(\.disease)
+        own += suspicions(in: result, isNamed: !own.isEmpty).filter {
+            !positive.contains($0.disease)
         }
         let isDenied = Self.sign(of: result) == .negative
         var all: [Verdict] = []
@@ -110,20 +158,21 @@ struct ResultJudge: Sendable {
 
     /// What a person needs to judge a result: its tests, values, flags and notes.
     static func summary(of result: JSONView) -> [String] {
-        let ranges = result.items("referenceRange").map { "(range \(leaves($0)))" }
-        let stated = values(of: result) + result.items("interpretation")
-        let parts: [String] = stated.map(leaves) + ranges + notes(of: result)
+        let reading = Reading(resource: result)
+        let ranges: [String] = result.items("referenceRange").map { range in
+            let ends = ["low", "high"].map { range.quantity($0)?.displayText ?? "…" }
+            return "range \(range["text"]?.filled ?? ends.joined(separator: "–"))"
+        }
+        let concepts = result.items("conclusionCode") + result.items("interpretation")
+        let stated: [String?] = [
+            inEnglish { reading.value(of: result) } ?? result["valueCodeableConcept"]?.concept,
+            reading.parentResult, result["conclusion"]?.filled,
+            result["presentedForm"] == nil ? nil : "see the attachment in the chart",
+        ]
+        let parts: [String] =
+            stated.compactMap(\.self) + concepts.compactMap(\.concept) + ranges + notes(of: result)
         let line = (result["code"]?.concept ?? "Result") + ": " + parts.joined(separator: " · ")
         return [line] + (result.items("component") + result.items("contained")).flatMap(summary)
-    }
-
-    private static func leaves(_ value: JSONView) -> String {
-        if let text = value.string ?? value.scalarText { return text }
-        var parts: [String] = []
-        for (key, member) in value.members where !key.isString("system") {
-            parts += member.elementsOrSelf.map(leaves)
-        }
-        return parts.joined(separator: " ")
     }
 
     // MARK: Tests
@@ -133,10 +182,8 @@ struct ResultJudge: Sendable {
         if let entry = listed([CodeList.Code](concept: result["code"])) {
             return [Verdict(entry, .positive)]
         }
+        guard !Self.isAside(result) else { return [] }
         let words = ResultWords.texts(result["code"]).flatMap(ResultWords.words)
-        guard words.contains("igm") || Self.immunity.isDisjoint(with: words),
-            !Self.isAside(result)
-        else { return [] }
         return named(in: words).map { Verdict($0.entry, .unclear) }
     }
 
@@ -147,10 +194,18 @@ struct ResultJudge: Sendable {
         let signs = stated.compactMap(ResultWords.sign(ofValue:))
         let flagged = [ResultWords.sign(ofFlags: flags)].compactMap { $0 }
         guard let sign = ResultSign.agreed(signs + flagged) else {
-            if flags?.hasCode(["N"]) == true { return .negative }
+            if flags?.hasCode(["N"]) ?? ResultWords.isInRange(result) { return .negative }
             return stated.isEmpty && flags == nil ? nil : .unclear
         }
-        return sign == .negative && flags?.hasCode(["A", "AA", "H", "HH"]) == true ? .unclear : sign
+        return sign == .negative && isAbnormal(result) ? .unclear : sign
+    }
+
+    private static func isAbnormal(_ result: JSONView) -> Bool {
+        result["interpretation"]?.hasCode(["A", "AA", "H", "HH"]) == true
+    }
+
+    private static func name(of result: JSONView) -> Set<String> {
+        Set(ResultWords.texts(result["code"]).flatMap(ResultWords.words))
     }
 
     private static func isPending(_ result: JSONView) -> Bool {
@@ -161,10 +216,49 @@ struct ResultJudge: Sendable {
 
     /// Whether it may name a pathogen without looking for it.
     private static func isAside(_ result: JSONView) -> Bool {
-        Cultures.isSusceptibility(result) || result["category"]?.hasCode(otherCategories) == true
+        let name = name(of: result)
+        return Cultures.isSusceptibility(result)
+            || result["category"]?.hasCode(otherCategories) == true
+            || !name.contains("igm") && !immunity.isDisjoint(with: name)
     }
 
     // MARK: Organisms
+
+    /// Whether an organism as its value is known to have been found in this specimen.
+    private func isFinding(_ result: JSONView) -> Bool {
+        let name = Self.name(of: result)
+        guard name.isDisjoint(with: Self.indirect) else { return false }
+        let isLaboratory = result["category"]?.hasCode(["laboratory"]) == true
+        return result.resourceType == "DiagnosticReport" || !name.isDisjoint(with: Self.identifying)
+            || result["code"]?.hasCode(Self.identifying) == true
+            || name == ["organism"] || name == ["erreger"]
+            || listed([CodeList.Code](concept: result["code"])) != nil
+            || isLaboratory && Self.sentences(of: result).contains(where: \.hasFinding)
+    }
+
+    private static func sentences(of result: JSONView) -> [ResultSentence] {
+        values(of: result).flatMap(ResultWords.texts).map { ResultSentence($0) }
+    }
+
+    private static func namesOrganism(_ result: JSONView) -> Bool {
+        sentences(of: result).contains(where: \.isAffirmation)
+    }
+
+    /// What may be a case whatever its value says: a finding in a note, an organism that has no
+    /// record of its own, or an abnormal culture that is not understood.
+    private func suspicions(in result: JSONView, isNamed: Bool) -> [Verdict] {
+        let notes = Self.isAside(result) ? [] : Self.notes(of: result)
+        var texts = notes.flatMap(ResultSentence.all).filter(\.mayAffirm).map(\.words)
+        if result.parentResult?["reference"] == nil, Self.sign(of: result) != .negative {
+            texts.append(ResultWords.words(Reading(resource: result).parentResult ?? ""))
+        }
+        var entries = texts.flatMap(named(in:)).map(\.entry)
+        if !isNamed, Self.isAbnormal(result), !Self.namesOrganism(result) {
+            let codes = [CodeList.Code](concept: result["code"]).map(\.code)
+            entries += pathogens.filter { codes.contains($0.pathogen.culture ?? "") }.map(\.entry)
+        }
+        return entries.map { Verdict($0, .unclear) }
+    }
 
     /// The diseases that its values or notes name.
     private func findings(in result: JSONView) -> [Verdict] {
@@ -183,8 +277,10 @@ struct ResultJudge: Sendable {
                 found += texts.flatMap(findings(inText:))
             }
         }
-        if let flag = ResultWords.sign(ofFlags: result["interpretation"]) {
-            for index in found.indices where found[index].sign != flag {
+        let flag = ResultWords.sign(ofFlags: result["interpretation"])
+        for index in found.indices {
+            let sign = found[index].sign
+            if flag ?? sign != sign || sign == .positive && !isFinding(result) {
                 found[index].sign = .unclear
             }
         }
@@ -196,13 +292,18 @@ struct ResultJudge: Sendable {
     }
 
     private func findings(inText text: String) -> [Verdict] {
-        let words = ResultWords.words(text)
+        let whole = ResultSentence(text)
+        let sentences = ResultSentence.all(in: text)
         // A closing dash is a laboratory's minus.
         let last = text.last { !$0.isWhitespace && $0 != ")" && $0 != "." }
         let isStruck = last.map { "-–—−∅".contains($0) } == true
-        return named(in: words).map {
-            let sign = ResultWords.sign(of: words, naming: $0.pathogen, at: $0.place)
-            return Verdict($0.entry, isStruck && sign == .positive ? .unclear : sign)
+        return named(in: whole.words).map { pathogen, entry, place in
+            let isDenied = sentences.allSatisfy {
+                $0.isDenial || pathogen.place(in: $0.words) == nil && !$0.hasFinding
+            }
+            let isOrganism = pathogen.names.contains(Array(whole.words[place]))
+            let isFound = whole.isAffirmation && isOrganism && !isStruck
+            return Verdict(entry, isFound ? .positive : isDenied ? .negative : .unclear)
         }
     }
 
@@ -226,14 +327,16 @@ struct ResultJudge: Sendable {
             }?.entry
     }
 
-    private static func disease(of entry: CodeList.Code) -> String {
+    static func disease(of entry: CodeList.Code) -> String {
         CodeList.standard.match([entry])?.display
             ?? Pathogen.all.first { CodeList(included: $0.codes).match([entry]) != nil }?.disease
             ?? "\(entry.system)|\(entry.code)"
     }
 
     private static func values(of result: JSONView) -> [JSONView] {
-        [result.choice("value")?.value, result["conclusion"]].compactMap { $0 }
+        [result.choice("value")?.value, result["conclusion"]].compactMap { $0 }.filter {
+            !ResultWords.isPending($0)
+        }
             + result.items("conclusionCode")
     }
 

@@ -24,19 +24,13 @@ enum ResultWords {
     private static let negative = phrases(
         "not detected,none detected,undetected,negative,neg,non reactive,nonreactive,not reactive,"
             + "absent,not isolated,no growth,normal flora,negativ,nicht nachgewiesen,"
-            + "nicht nachweisbar,nicht reaktiv,kein wachstum")
-    /// What denies the organism that follows.
-    private static let denials = phrases("no,kein,keine,negative,no growth,kein nachweis")
-    /// Words beside an organism's name that do not change whether it was found.
-    private static let fillers = phrases(
-        "sp,spp,species,genus,organism,complex,dna,rna,for,of,von,heavy,moderate,enterica,subsp,"
-            + "serovar,enteritidis,typhimurium,pneumophila,falciparum,vivax")
-    /// What a stool culture denies in the same breath.
-    private static let companions = phrases("or,oder,shigella,shigellen,campylobacter,yersinia")
+            + "nicht nachweisbar,nicht reaktiv,kein wachstum,normal enteric flora,immune")
     /// Words that put a code beside them in doubt.
     private static let doubts = phrases(
         "no,not,non,kein,keine,nicht,negative,negativ,absent,equivocal,indeterminate,inconclusive,"
             + "suspected,possible,presumptive,verdacht,fraglich")
+
+    private static let pending = phrases("pending,in progress,to follow,folgt")
 
     static func words(_ text: String) -> [String] {
         IndexText.fold(text).split { !$0.isLetter && !$0.isNumber && $0 != "?" }.map(String.init)
@@ -52,6 +46,10 @@ enum ResultWords {
             $0.display ?? ($0.system == nil ? $0.code : nil)
         }
         return concepts.compactMap(\.text) + displays
+    }
+
+    static func isPending(_ value: JSONView) -> Bool {
+        texts(value).contains { pending.contains(words($0).joined(separator: " ")) }
     }
 
     static func hasDoubt(_ texts: [String]) -> Bool {
@@ -81,33 +79,26 @@ enum ResultWords {
         return ResultSign.agreed(signs)
     }
 
-    /// Of a text that names a pathogen at a place. The whole text must be understood.
-    static func sign(of words: [String], naming pathogen: Pathogen, at place: Range<Int>)
-        -> ResultSign
-    {
-        var before = words[..<place.lowerBound].filter { !fillers.contains($0) }
-        var after = words[place.upperBound...].filter { !fillers.contains($0) }
-        if after.contains("or") || after.contains("oder") || before.last == "or",
-            denials.contains(before.first ?? "")
-        {
-            before.removeAll(where: companions.contains)
-            after.removeAll(where: companions.contains)
-        }
-        if denials.contains(before.joined(separator: " ")) {
-            return after.isEmpty || sign(ofPhrase: after) == .positive ? .negative : .unclear
-        }
-        let rest = before + after
-        let found = rest.isEmpty ? ResultSign.positive : sign(ofPhrase: rest) ?? .unclear
-        let isOrganism = pathogen.names.contains(Array(words[place]))
-        return found == .positive && !isOrganism ? .unclear : found
+    /// Whether a quantity is within its only range. One with words may describe a positive result.
+    static func isInRange(_ result: JSONView) -> Bool {
+        let ranges = result.items("referenceRange")
+        let text = ranges.first?["text"]?.string?.filter { $0 != " " } ?? ""
+        guard ranges.count == 1, ranges[0]["type"] == nil, !text.contains(where: \.isLetter),
+            let quantity = result.quantity("valueQuantity"), let value = quantity.value,
+            quantity.comparator?.hasPrefix(">") != true
+        else { return false }
+        if text.hasPrefix("<"), let limit = Double(text.dropFirst()) { return value < limit }
+        guard let high = ranges[0].quantity("high")?.value else { return false }
+        return value <= high && value >= ranges[0].quantity("low")?.value ?? 0
     }
 
     private static func sign(ofPhrase words: [String]) -> ResultSign? {
-        let phrase = words.joined(separator: " ")
+        let phrase = words.joined(separator: " ").replacing(/ct(?: value)?(?: \d+)+$/, with: "")
+            .split(separator: " ").joined(separator: " ")
         return positive.contains(phrase) ? .positive : negative.contains(phrase) ? .negative : nil
     }
 
-    private static func phrases(_ list: String) -> Set<String> {
+    static func phrases(_ list: String) -> Set<String> {
         Set(list.split(separator: ",").map(String.init))
     }
 }

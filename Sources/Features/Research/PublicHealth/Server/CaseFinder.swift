@@ -15,6 +15,8 @@ struct CaseFinder: Sendable {
         var isWithheld = false
     }
 
+    private typealias Opened = (found: FoundRecord, json: JSONView)
+
     let records: Records
     let duty: ReportingDuty
     /// `nil` once the duty has ended: from then on cases are only retracted.
@@ -51,18 +53,13 @@ struct CaseFinder: Sendable {
         }.map(\.row.record)
     }
 
-    /// The records whose reports may change with a record: itself and its panels, or those of a
-    /// Patient.
+    /// The records whose reports may change with a record: itself, its panels and their members,
+    /// or those of a Patient.
     func candidates(changedBy record: Identifier) throws -> [Identifier] {
         guard let found = try records.index.found(record: record) else { return [] }
-        if found.row.type == "Observation" {
-            let panels = try ["has-member", "result"].flatMap { parameter in
-                try records.index.ask {
-                    try $0.resources(
-                        naming: found.row.fhirID, type: "Observation", parameter: parameter)
-                }
-            }
-            return [record] + panels.map(\.record)
+        if ["Observation", "DiagnosticReport"].contains(found.row.type) {
+            let panels = try [found] + panels(of: found)
+            return try (panels + panels.flatMap(memberRecords(of:))).map(\.row.record)
         }
         guard found.row.type == "Patient", let subject = found.data.subject else {
             return Self.types.contains(found.row.type) ? [record] : []
@@ -98,40 +95,55 @@ struct CaseFinder: Sendable {
         if let reason = ClinicalState.voidCode(of: resource) { return retracting(reason) }
         if known == nil, asked.isEmpty, isHistory(resource) { return nil }
         let members = try await members(of: found)
-        let sources = [found] + members.map(\.found)
-        let ofPatient = try records.index.found(record: row.record)?.data.sensitivity.bits ?? 0
-        let labels = sources.reduce(ofPatient) { $0 | $1.data.sensitivity.bits }
         let parts = members.map(\.json)
         let isCurrent = found.row.lastUpdatedMs >= sinceMs
-        let current = isCurrent ? judge?.verdicts(ofRecord: resource, members: parts) ?? [] : []
+        var current = isCurrent ? judge?.verdicts(ofRecord: resource, members: parts) ?? [] : []
+        let others = try await members + contradictions(of: &current, in: (found, resource))
+        let sources = [found] + others.map(\.found)
+        let ofPatient = try records.index.found(record: row.record)?.data.sensitivity.bits ?? 0
+        let labels = sources.reduce(ofPatient) { $0 | $1.data.sensitivity.bits }
         if try sources.contains(where: isWithheld) {
             remarks.isWithheld = current.contains { $0.sign != .negative }
             return retracting("withdrawn")
         }
-        remarks.questions = current.filter { $0.sign == .unclear }.map {
-            CaseQuestion(
+        let reported = known?.report.conditions ?? []
+        // A case stays when only the list or the duty has changed.
+        let former = ResultJudge(CodeList(included: reported)).review(resource, members: parts)
+            .filter { old in !current.contains { $0.disease == old.disease || $0.sign == .positive }
+            }
+        var answers: [String: Bool] = [:]
+        for verdict in current + former where verdict.sign == .unclear {
+            let question = CaseQuestion(
                 authority: "\(duty.authority)", patient: "\(row.record)",
-                sources: sources.map { "\($0.row.record)" }, condition: $0.condition,
-                lines: ([resource] + parts).flatMap(ResultJudge.summary),
+                sources: sources.map { "\($0.row.record)" }, condition: verdict.condition,
+                lines: ([resource] + others.map(\.json)).flatMap(ResultJudge.summary),
                 labels: labels)
+            remarks.questions.append(question)
+            answers[verdict.disease] =
+                asked.first { $0.filing.name == question.filing.name }?.isCase
         }
-        let confirmed = Set(asked.filter { $0.isCase == true }.map(\.filing.name))
-        let positive = current.filter { $0.sign == .positive }.map(\.condition)
-        let cases =
-            positive
-            + remarks.questions.filter { confirmed.contains($0.filing.name) }.map(\.condition)
+        // While a question is open, a report stands.
+        func isCase(_ verdict: ResultJudge.Verdict) -> Bool {
+            guard verdict.sign == .unclear else { return verdict.sign == .positive }
+            return answers[verdict.disease]
+                ?? reported.map(ResultJudge.disease(of:)).contains(verdict.disease)
+        }
+        let cases = current.filter(isCase).map(\.condition)
         var filed = known
         if let condition = cases.first {
             var report = CaseReport(resource, condition, patient: patient)
             if cases.count > 1 { report.further = cases.dropFirst().map(CaseReport.short(entry:)) }
-            if positive.isEmpty { report.evidence = CaseReport.reviewed }
+            if !current.contains(where: { $0.sign == .positive }) {
+                let standing = answers.values.contains(true) ? nil : known?.report.evidence
+                report.evidence = standing ?? CaseReport.reviewed
+            }
             if report != known?.report {
                 filed = FiledReport(
                     authority: "\(duty.authority)", source: "\(record)", version: found.row.version,
                     duty: "\(duty.id)", report: report,
                     amendedMs: known == nil ? nil : records.clock())
             }
-        } else if let known, !current.isEmpty || !stands(known.report, resource, members: parts) {
+        } else if known != nil, !former.contains(where: isCase) {
             return retracting(found.row.type == "Condition" ? "recoded" : "not-positive")
         }
         filed?.labels = labels
@@ -143,27 +155,51 @@ struct CaseFinder: Sendable {
         CaseReport.isHistory(resource, beforeMs: sinceMs - Self.historyMs, nowMs: nowMs)
     }
 
-    /// A case stays when only the list or the duty has changed.
-    private func stands(_ report: CaseReport, _ resource: JSONView, members: [JSONView]) -> Bool {
-        let former = ResultJudge(CodeList(included: report.conditions))
-        return former.verdicts(ofRecord: resource, members: members).contains {
-            $0.sign == .positive || $0.sign == .unclear && report.evidence == CaseReport.reviewed
+    /// The other results of its panels that deny what a result found, which becomes unclear.
+    private func contradictions(of verdicts: inout [ResultJudge.Verdict], in result: Opened)
+        async throws -> [Opened]
+    {
+        guard let judge, verdicts.contains(where: { $0.sign == .positive }) else { return [] }
+        var all: [Opened] = []
+        for panel in try panels(of: result.found) {
+            for sibling in try await members(of: panel) {
+                for index in verdicts.indices
+                where judge.contradicts(sibling.json, verdicts[index], of: result.json) {
+                    verdicts[index].sign = .unclear
+                    all.append(sibling)
+                }
+            }
         }
+        return all
+    }
+
+    private func panels(of member: FoundRecord) throws -> [FoundRecord] {
+        guard member.row.type == "Observation" else { return [] }
+        return try ["has-member", "result"].flatMap { parameter in
+            try records.index.ask {
+                try $0.resources(
+                    naming: member.row.fhirID, type: "Observation", parameter: parameter)
+            }
+        }.compactMap { try records.index.found(record: $0.record) }
     }
 
     /// This member's Observations of the same patient that a panel or a report consists of.
-    private func members(of panel: FoundRecord) async throws
-        -> [(found: FoundRecord, json: JSONView)]
-    {
-        var all: [(found: FoundRecord, json: JSONView)] = []
+    private func memberRecords(of panel: FoundRecord) throws -> [FoundRecord] {
         let parameter = panel.row.type == "Observation" ? "has-member" : "result"
-        for (type, id) in try records.index.references(parameter, of: panel.row.record) {
-            guard type == "Observation",
-                let found = try records.index.found(type: type, fhirID: id), !found.row.deleted,
-                found.data.share == nil, found.data.subject == panel.data.subject,
-                let json = try await CaseRecords(records).resource(found.row)
-            else { continue }
-            all.append((found, json))
+        return try records.index.references(parameter, of: panel.row.record).compactMap {
+            type, id in
+            type == "Observation" ? try records.index.found(type: type, fhirID: id) : nil
+        }.filter {
+            !$0.row.deleted && $0.data.share == nil && $0.data.subject == panel.data.subject
+        }
+    }
+
+    private func members(of panel: FoundRecord) async throws -> [Opened] {
+        var all: [Opened] = []
+        for found in try memberRecords(of: panel) {
+            if let json = try await CaseRecords(records).resource(found.row) {
+                all.append((found, json))
+            }
         }
         return all
     }

@@ -29,12 +29,15 @@ struct CaseQuestion: PatientRecordValue {
 }
 
 /// The queue of questions. Doctors decide on the results that they may read.
-/// Privacy officers, who answer for reporting, see which records wait.
+/// Privacy officers, who answer for reporting, see which records wait. If no doctor may read one,
+/// both are told whose chart it is in.
 final class CaseQuestions: Sendable {
-    /// One question, as the API gives it. An officer gets only its id and record.
+    /// One question, as the API gives it. Only those who may decide get its condition and result.
     struct Entry: Codable, Sendable {
-        let id, record: String
-        var condition, patient: String?
+        let id: String
+        var record, condition, patient: String?
+        /// The Patient's id, if no doctor may read the result.
+        var chart: String?
         var result: [String]?
     }
 
@@ -43,7 +46,7 @@ final class CaseQuestions: Sendable {
         let total: Int
         /// Those of this page that the caller may not read.
         let withheld: Int
-        let questions: [Entry]
+        var questions: [Entry]
     }
 
     struct Decision: Codable, Sendable { let isCase: Bool }
@@ -79,19 +82,30 @@ final class CaseQuestions: Sendable {
         let rows = try store.rows(withKey: CaseQuestion.openKey)
         let shown = try await store.open(Array(rows.dropFirst(offset).prefix(Self.pageSize)))
         let isOfficer = try reader.getsOfficersNotices()
+        let doctors = try doctors()
         var entries: [Entry] = []
         for one in shown {
             let sources = try results(of: one.value)
             guard let first = sources.first else { continue }
-            var entry = Entry(id: "\(one.row.record)", record: first.row.reference)
+            var entry = Entry(
+                id: "\(one.row.record)", record: isOfficer ? first.row.reference : nil)
+            let patient = try one.value.filing.patient.flatMap(access.records.index.found(record:))
             if try mayDecide(sources, reader),
                 try sources.allSatisfy({ try reader.authorize(.opening, $0) })
             {
+                entry.record = first.row.reference
                 entry.condition = one.value.condition.display ?? one.value.condition.code
-                entry.patient = try await name(of: one.value.patient, reader)
+                entry.patient = try await name(of: patient, reader)
                 entry.result = one.value.lines
+            } else if try isOfficer || isDecider(reader.request.caller),
+                try !doctors.contains(where: { try mayDecide(sources, $0) })
+            {
+                if !isOfficer { entry.patient = try await name(of: patient, reader.forFinding()) }
+                if isOfficer || entry.patient != nil { entry.chart = patient?.row.fhirID }
+            } else if !isOfficer {
+                continue
             }
-            if isOfficer || entry.result != nil { entries.append(entry) }
+            entries.append(entry)
         }
         return Page(total: rows.count, withheld: shown.count - entries.count, questions: entries)
     }
@@ -135,14 +149,19 @@ final class CaseQuestions: Sendable {
             && sources.allSatisfy { try reader.mayRead($0) }
     }
 
+    private func doctors() throws -> [RecordReader] {
+        try PeopleDirectory(state: access.state).staff(and: [])
+            .filter { !Self.deciders.isDisjoint(with: $0.knownRoles) }
+            .compactMap { try access.listener($0.id, .treat)?.ignoringLease }
+    }
+
     func isDecider(_ caller: Caller) -> Bool {
         caller.member == access.member && caller.scope == nil
             && !Self.deciders.isDisjoint(with: caller.roles)
     }
 
-    private func name(of patient: String, _ reader: RecordReader) async throws -> String? {
-        guard let record = Identifier(hex: patient),
-            let found = try access.records.index.found(record: record), try reader.mayRead(found),
+    private func name(of patient: FoundRecord?, _ reader: RecordReader) async throws -> String? {
+        guard let found = patient, try reader.mayRead(found),
             try reader.authorize(.opening, found)
         else { return nil }
         return try await CaseRecords(access.records).resource(found.row)?["name"]?.humanName
@@ -156,9 +175,13 @@ extension CaseQuestions: RecordNoticeSource {
         guard !rows.isEmpty else { return [] }
         let isOfficer = try reader.getsOfficersNotices()
         guard isOfficer || isDecider(reader.request.caller) else { return [] }
+        let doctors = isOfficer ? [] : try doctors()
         for found in rows.reversed() {
-            guard let question = try await store.open([found]).first?.value,
-                try isOfficer || mayDecide(results(of: question), reader)
+            guard let question = try await store.open([found]).first?.value else { continue }
+            let sources = try results(of: question)
+            guard
+                try mayDecide(sources, reader)
+                    || !doctors.contains(where: { try mayDecide(sources, $0) })
             else { continue }
             let atMs = UInt64(clamping: found.row.lastUpdatedMs)
             return [Notice(kind: .caseQuestion, atMs: atMs, about: "\(found.row.record)")]

@@ -3,7 +3,15 @@ import CairnKit
 /// The results that wait for a decision.
 extension PublicHealthHandler {
     func questions() async throws -> CaseQuestions.Page {
-        try await node.caseQuestions.page(offset: offset(), for: reader)
+        var page = try await node.caseQuestions.page(offset: offset(), for: reader)
+        for (index, entry) in page.questions.enumerated() where entry.patient == nil {
+            guard let id = entry.chart,
+                let found = try records.index.found(type: "Patient", fhirID: id)
+            else { continue }
+            page.questions[index].patient = try await handlers.tracedPatients([found.row], call)
+                .first?.name
+        }
+        return page
     }
 
     func decide(_ id: String, isCase: Bool) async throws -> CaseQuestions.Decision {
@@ -24,9 +32,10 @@ extension PublicHealthHandler {
     func questionsPage() async throws -> Response {
         let skipped = try offset()
         let list = try await questions()
+        let isDoctor = node.caseQuestions.isDecider(caller)
         return await page(title: "Possible cases") { html in
             html.paragraph(list.words, style: "lead")
-            for entry in list.questions { html.caseQuestion(entry) }
+            for entry in list.questions { html.caseQuestion(entry, isDoctor: isDoctor) }
             guard list.total - skipped > CaseQuestions.pageSize else { return }
             let next = skipped + CaseQuestions.pageSize
             html.buttonRow("Newer results", "\(PublicHealthPages.questions)?offset=\(next)")
@@ -35,13 +44,14 @@ extension PublicHealthHandler {
 }
 
 extension HTML {
-    fileprivate mutating func caseQuestion(_ entry: CaseQuestions.Entry) {
+    fileprivate mutating func caseQuestion(_ entry: CaseQuestions.Entry, isDoctor: Bool) {
         section(entry.title, id: "question-\(entry.id)") { html in
-            guard let lines = entry.result else {
-                return html.paragraph("A doctor who may read it must decide.", style: "quiet")
+            for line in entry.lines { html.element("p", line) }
+            if let record = entry.record { html.paragraph(record, style: "quiet") }
+            if isDoctor, let id = entry.chart {
+                html.buttonRow("Open the chart", "/patients/\(id)")
             }
-            for line in lines { html.element("p", line) }
-            html.paragraph(entry.record, style: "quiet")
+            guard entry.result != nil else { return }
             html.element("div", [("class", "buttons")]) { html in
                 for (label, answer) in [("A case: report it", "true"), ("No case", "false")] {
                     html.postButton(
@@ -54,7 +64,16 @@ extension HTML {
 }
 
 extension CaseQuestions.Entry {
-    var title: String { condition.map { "\($0): \(patient ?? "unnamed patient")" } ?? record }
+    var title: String {
+        "\(condition ?? "Possible case"): \(patient ?? record ?? "unnamed patient")"
+    }
+
+    var lines: [String] {
+        let advice =
+            chart.map { "A doctor must open Patient/\($0) with a reason, or break the glass." }
+            ?? (record == nil ? "A privacy officer can name the patient." : "A doctor must decide.")
+        return result ?? [advice]
+    }
 }
 
 extension CaseQuestions.Page {
