@@ -107,10 +107,7 @@ struct CaseFinder: Sendable {
             return retracting("withdrawn")
         }
         let reported = known?.report.conditions ?? []
-        // A case stays when only the list or the duty has changed.
-        let former = ResultJudge(CodeList(included: reported)).review(resource, members: parts)
-            .filter { old in !current.contains { $0.disease == old.disease || $0.sign == .positive }
-            }
+        let former = review(reported, in: resource, members: parts, beside: current)
         var answers: [String: Bool] = [:]
         for verdict in current + former where verdict.sign == .unclear {
             let question = CaseQuestion(
@@ -137,18 +134,32 @@ struct CaseFinder: Sendable {
                 let standing = answers.values.contains(true) ? nil : known?.report.evidence
                 report.evidence = standing ?? CaseReport.reviewed
             }
-            if report != known?.report {
-                filed = FiledReport(
-                    authority: "\(duty.authority)", source: "\(record)", version: found.row.version,
-                    duty: "\(duty.id)", report: report,
-                    amendedMs: known == nil ? nil : records.clock())
-            }
+            if report != known?.report { filed = file(report, of: found, amends: known != nil) }
         } else if known != nil, !former.contains(where: isCase) {
             return retracting(found.row.type == "Condition" ? "recoded" : "not-positive")
         }
         filed?.labels = labels
         filed?.patient = "\(row.record)"
         return filed.map(Finding.report)
+    }
+
+    private func file(_ report: CaseReport, of source: FoundRecord, amends: Bool) -> FiledReport {
+        FiledReport(
+            authority: "\(duty.authority)", source: "\(source.row.record)",
+            version: source.row.version, duty: "\(duty.id)", report: report,
+            amendedMs: amends ? records.clock() : nil)
+    }
+
+    /// A case stays when only the list or the duty has changed.
+    private func review(
+        _ reported: [CodeList.Code], in resource: JSONView, members: [JSONView],
+        beside current: [ResultJudge.Verdict]
+    ) -> [ResultJudge.Verdict] {
+        guard !reported.isEmpty, !current.contains(where: { $0.sign == .positive }) else {
+            return []
+        }
+        return ResultJudge(CodeList(included: reported)).review(resource, members: members)
+            .filter { old in !current.contains { $0.disease == old.disease } }
     }
 
     private func isHistory(_ resource: JSONView) -> Bool {
