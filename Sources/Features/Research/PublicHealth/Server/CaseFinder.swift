@@ -100,8 +100,7 @@ struct CaseFinder: Sendable {
         var current = isCurrent ? judge?.verdicts(ofRecord: resource, members: parts) ?? [] : []
         let others = try await members + contradictions(of: &current, in: (found, resource))
         let sources = [found] + others.map(\.found)
-        let ofPatient = try records.index.found(record: row.record)?.data.sensitivity.bits ?? 0
-        let labels = sources.reduce(ofPatient) { $0 | $1.data.sensitivity.bits }
+        let labels = try sensitivity(of: sources, patient: row.record)
         if try sources.contains(where: isWithheld) {
             remarks.isWithheld = current.contains { $0.sign != .negative }
             return retracting("withdrawn")
@@ -141,6 +140,11 @@ struct CaseFinder: Sendable {
         filed?.labels = labels
         filed?.patient = "\(row.record)"
         return filed.map(Finding.report)
+    }
+
+    private func sensitivity(of sources: [FoundRecord], patient: Identifier) throws -> UInt32 {
+        let ofPatient = try records.index.found(record: patient)?.data.sensitivity.bits ?? 0
+        return sources.reduce(ofPatient) { $0 | $1.data.sensitivity.bits }
     }
 
     private func file(_ report: CaseReport, of source: FoundRecord, amends: Bool) -> FiledReport {
