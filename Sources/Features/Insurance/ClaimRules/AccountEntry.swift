@@ -1,7 +1,7 @@
 /// A line, or one day of a daily line, as other lines are compared with it.
 struct BilledService: Sendable {
     let code, kind, day, lastDay: String
-    let identity: String?
+    let identity, lastIdentity: String?
     let thousandths: Int64
 
     init(_ line: ClaimLine) {
@@ -10,6 +10,7 @@ struct BilledService: Sendable {
         day = line.day
         lastDay = line.lastDay
         identity = line.identity
+        lastIdentity = line.identities.last
         thousandths = line.thousandths
     }
 
@@ -31,6 +32,7 @@ package struct AccountEntry: Sendable {
     private(set) var accepted: [BilledService] = []
     private(set) var refused: [BilledService] = []
     private(set) var grants: [Authorisations.Grant] = []
+    private(set) var requested: Set<String> = []
     private(set) var draws: [Draw] = []
     private(set) var unnamedDraws: [Authorisations.UnnamedDraw] = []
 
@@ -40,15 +42,17 @@ package struct AccountEntry: Sendable {
         for (line, outcome) in zip(claim.lines, result.lines) {
             if result.use == .claim {
                 add(line, outcome)
-            } else if result.use == .preauthorization, result.status != .pending, outcome.isAccepted
-            {
+            } else if result.use == .preauthorization, result.status == .pending {
+                requested.insert(line.code)
+            } else if result.use == .preauthorization, outcome.isAccepted {
+                let amount = line.billed > 0 ? outcome.allowed : .max
                 grants.append(
                     Authorisations.Grant(
                         id: id, line: line.sequence, code: line.code,
                         firstDay: ServiceDay.first(of: line.period.start),
                         lastDay: ServiceDay.last(of: line.period.end),
-                        thousandths: line.thousandths,
-                        amount: line.billed > 0 ? outcome.allowed : .max))
+                        thousandths: line.thousandths, amount: amount,
+                        whole: (line.thousandths, amount)))
             }
         }
     }
@@ -80,9 +84,13 @@ package struct AccountEntry: Sendable {
 }
 
 extension ClaimFacts {
+    /// Whether an earlier payment for a line's service is yet to be refunded.
+    func awaitsRefund(_ line: ClaimLine) -> Bool { unrefunded.contains { $0.bills(line) } }
+
     /// Takes another claim on the policy into account. Add the oldest first.
     package mutating func add(_ entry: AccountEntry) {
         addAmounts(of: entry)
+        requested.formUnion(entry.requested)
         for service in entry.accepted { services[service.code, default: []].append(service) }
         duplicates.formUnion(entry.accepted.compactMap(\.identity))
         for day in Set(entry.accepted.map(\.day)) { patientClaims[day, default: 0] += 1 }

@@ -43,6 +43,8 @@ package struct ClaimFacts: Sendable {
     /// The policy's authorisations, oldest first, and what other claims have taken from them.
     package var grants: [Authorisations.Grant] = []
     var draws: [Draw] = []
+    /// The codes for which a request for authorisation awaits an officer.
+    var requested: Set<String> = []
     var unnamedDraws: [Authorisations.UnnamedDraw] = []
 
     package init() {}
@@ -167,13 +169,24 @@ package struct Adjudication: Sendable, Equatable, Codable {
 
     /// A copy that release 0.8.0 can decode: it has `needsReview` for each newer reason.
     package var withFormerReasons: Adjudication {
-        let newer: Set<AdjudicationReason> = [.overlap, .unclearPeriod, .refundOpen]
+        let newer: Set<AdjudicationReason> = [.overlap, .unclearPeriod, .refundOpen, .notInsured]
         var copy = self
         for (index, line) in lines.enumerated() where !newer.isDisjoint(with: line.reasons) {
             copy.lines[index].reasons.removeAll { newer.contains($0) || $0 == .needsReview }
             copy.lines[index].reasons.append(.needsReview)
         }
         return copy
+    }
+
+    /// Marks the duplicates whose original was paid and is yet to be refunded.
+    package mutating func noteOpenRefunds(of claim: ClaimContent, _ facts: ClaimFacts) {
+        for (index, line) in zip(lines.indices, claim.lines)
+        where lines[index].reasons.contains(.duplicate) {
+            lines[index].reasons.removeAll { $0 == .refundOpen }
+            if line.days.contains(where: facts.awaitsRefund) {
+                lines[index].reasons.append(.refundOpen)
+            }
+        }
     }
 
     /// Keeps an officer's note, if there is one.

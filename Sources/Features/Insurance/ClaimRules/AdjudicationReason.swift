@@ -4,6 +4,7 @@ import CairnKit
 package enum AdjudicationReason: String, Sendable, Codable, CaseIterable {
     case duplicate
     case notCovered = "not-covered"
+    case notInsured = "not-insured"
     case authorisationRequired = "authorisation-required"
     case aboveTariff = "above-tariff"
     case priceMismatch = "price-mismatch"
@@ -54,6 +55,8 @@ package enum AdjudicationReason: String, Sendable, Codable, CaseIterable {
         switch self {
         case .duplicate: translatable("This service has already been claimed.")
         case .notCovered: translatable("The plan does not cover this service.")
+        case .notInsured:
+            translatable("Days outside this policy's cover must be billed separately.")
         case .authorisationRequired:
             translatable("This service needs the insurer's approval in advance.")
         case .aboveTariff: translatable("The price is above the plan's tariff.")

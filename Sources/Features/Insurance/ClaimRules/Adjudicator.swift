@@ -19,14 +19,15 @@ private struct Adjudicator {
     private let review: OfficerReview?
     private let paidByOthers: [Int: Int64]?
     private var result: Adjudication
-    private var identities: Set<String> = []
+    /// The identities of each line or day so far.
+    private var periods: Set<[String]> = []
     /// The services of other claims, and of this one so far, by code.
     private var billed: [String: [BilledService]]
     /// The outcome of each of `ClaimLine.days` so far.
     private var days: [LineOutcome] = []
     private var authorisations: Authorisations
-    /// Whether a line relies on an authorisation that the policy does not have.
-    private var citesUnknownAuthorisation = false
+    /// Whether an officer must decide even if the rules accept nothing.
+    private var isReferred = false
     private var copayLeft: Int64
     private var benefitLeft: Int64
 
@@ -80,12 +81,19 @@ private struct Adjudicator {
         var bars = [AdjudicationReason?]()
         for part in parts { bars.append(bar(part)) }
         let payable: [Int64] = zip(parts, bars).map { $1 == .duplicate ? 0 : $0.billed }
-        func spread(_ amount: Int64) -> [Int64] {
-            Money.allocate(max(0, min(amount, payable.reduce(0, +))), by: payable)
+        let isInsured = parts.map { claim.use == .preauthorization || indicators.isInsured($0) }
+        let insured: [Int64] = zip(payable, isInsured).map { $1 ? $0 : 0 }
+        func spread(_ amount: Int64, over prices: [Int64]) -> [Int64] {
+            Money.allocate(max(0, min(amount, prices.reduce(0, +))), by: prices)
         }
         let charges = Money.allocate(charge, by: parts.map(\.billed))
-        let set = officerAmount(line).map(spread)
-        let paid = spread(paidByOthers?[line.sequence] ?? 0)
+        // An officer's amount reaches the other days only once the insured ones are paid in full.
+        let set = officerAmount(line).map { amount -> [Int64] in
+            let others: [Int64] = zip(payable, insured).map { $0 - $1 }
+            let rest = spread(max(0, amount) - insured.reduce(0, +), over: others)
+            return zip(spread(amount, over: insured), rest).map { $0 + $1 }
+        }
+        let paid = spread(paidByOthers?[line.sequence] ?? 0, over: payable)
         var outcomes = [LineOutcome]()
         for (index, part) in parts.enumerated() {
             var outcome = LineOutcome(
@@ -94,7 +102,9 @@ private struct Adjudicator {
             if let reason = bars[index] {
                 outcome.reasons = [reason]
             } else {
-                allow(&outcome, part, service, charge: charges[index], set: set?[index])
+                allow(
+                    &outcome, part, service, charge: charges[index], set: set?[index],
+                    isInsured: isInsured[index])
             }
             share(&outcome, service, year: part.year, paidByOthers: paid[index])
             if outcome.isAccepted, claim.use == .claim {
@@ -116,7 +126,7 @@ private struct Adjudicator {
         let doubts: [(Bool, AdjudicationReason)] = [
             (isOverlap, .overlap),
             (line.isUnclear || facts.unchecked.contains(line.sequence), .unclearPeriod),
-            (facts.unrefunded.contains { $0.bills(line) }, .refundOpen),
+            (facts.awaitsRefund(line), .refundOpen),
         ]
         return doubts.filter(\.0).map(\.1)
     }
@@ -135,7 +145,7 @@ private struct Adjudicator {
     }
 
     private var status: Adjudication.Status {
-        if review == nil, citesUnknownAuthorisation { return .pending }
+        if review == nil, isReferred { return .pending }
         let accepted = days.filter(\.isAccepted)
         guard !accepted.isEmpty else { return .denied }
         let reasons = result.claimReasons + accepted.flatMap(\.reasons)
@@ -174,7 +184,7 @@ private struct Adjudicator {
     /// - Parameter set: the amount that an officer allows.
     private mutating func allow(
         _ outcome: inout LineOutcome, _ line: ClaimLine, _ service: InsurancePlan.Service,
-        charge: Int64, set: Int64?
+        charge: Int64, set: Int64?, isInsured: Bool
     ) {
         var allowed = line.billed
         func limit(_ amount: Int64?, _ reason: AdjudicationReason) {
@@ -200,16 +210,28 @@ private struct Adjudicator {
                 service.needsAuthorisation
                 ? authorisations.draws(for: line, allowed: allowed, named: claim.preAuthRefs) : []
             if service.needsAuthorisation, claim.use == .claim {
-                outcome.draws = draws
-                limit(draws.map(\.amount).reduce(0, +), .authorisationRequired)
-                let isKnown = claim.preAuthRefs.allSatisfy(authorisations.knows)
-                citesUnknownAuthorisation = citesUnknownAuthorisation || !isKnown
-                needsReview = !isKnown || needsReview && !draws.isEmpty
+                let authorised: Int64 = draws.map(\.amount).reduce(0, +)
+                // A period that is priced once does not say which units fall on authorised days.
+                let possible = authorisations.draws(
+                    for: line, allowed: allowed, named: claim.preAuthRefs, inPart: true)
+                let mayBeMore = possible.map(\.amount).reduce(0, +) > authorised
+                let isRequested = line.codes.contains { facts.requested.contains($0.code) }
+                let isOpen =
+                    mayBeMore || isRequested && authorised < allowed
+                    || !claim.preAuthRefs.allSatisfy(authorisations.knows)
+                outcome.draws = mayBeMore ? possible : draws
+                limit(authorised, .authorisationRequired)
+                isReferred = isReferred || isOpen
+                needsReview = isOpen || needsReview && !draws.isEmpty
             } else if service.needsAuthorisation {
                 // A request is never granted by the rules, since that would add to what is left.
                 needsReview = needsReview || claim.use == .preauthorization || draws.isEmpty
             }
             if needsReview { outcome.reasons.append(.needsReview) }
+            if !isInsured, allowed > 0 {
+                limit(0, .notInsured)
+                isReferred = true
+            }
         }
         if isDenied { allowed = 0 }
         if let set, set != allowed || line.billed == 0 {
@@ -229,13 +251,21 @@ private struct Adjudicator {
     /// Returns the reason, if any, why not even an officer can approve payment of the line.
     private mutating func bar(_ line: ClaimLine) -> AdjudicationReason? {
         if claim.use == .claim {
-            guard let identity = line.identity else { return .noPrice }
-            if facts.duplicates.contains(identity) || !identities.insert(identity).inserted {
-                return .duplicate
-            }
+            guard line.identity != nil else { return .noPrice }
+            if !periods.insert(line.identities).inserted || isClaimed(line) { return .duplicate }
         }
         return line.billed > 0 && plan.currency ?? claim.currency != claim.currency
             ? .currency : nil
+    }
+
+    /// Whether another claim has the same service for the same period.
+    private func isClaimed(_ line: ClaimLine) -> Bool {
+        guard line.identity.map(facts.duplicates.contains) == true else { return false }
+        let known = facts.services[line.code, default: []].filter { $0.identity == line.identity }
+        // Of a claim on another account, only the tokens are known.
+        return known.isEmpty
+            ? line.identities.dropFirst().allSatisfy(facts.spanned.contains)
+            : known.contains { $0.lastIdentity == line.identities.last }
     }
 
     private func officerAmount(_ line: ClaimLine) -> Int64? {

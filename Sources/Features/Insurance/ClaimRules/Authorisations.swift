@@ -22,6 +22,14 @@ package struct Authorisations {
         package var thousandths: Int64
         /// `Int64.max` for a line without a price.
         package var amount: Int64
+        /// What was authorised before any use, which gives the price of a unit.
+        let whole: (thousandths: Int64, amount: Int64)
+
+        /// The most that is paid for so many units. Their price is rounded up.
+        fileprivate func amountMax(thousandths units: Int64) -> Int64 {
+            let all = Int128(whole.thousandths)
+            return min(amount, Int64((Int128(whole.amount) * Int128(units) + all - 1) / all))
+        }
 
         fileprivate var isLeft: Bool { thousandths > 0 && amount > 0 }
 
@@ -58,22 +66,28 @@ package struct Authorisations {
 
     /// As much of a line's units and allowed amount as is still authorised: by those that the claim
     /// names for this service, else by the oldest.
-    func draws(for line: ClaimLine, allowed: Int64, named: [String]) -> [Draw] {
+    ///
+    /// - Parameter inPart: whether an authorisation counts that has only some of the line's days.
+    func draws(for line: ClaimLine, allowed: Int64, named: [String], inPart: Bool = false)
+        -> [Draw]
+    {
+        let start = inPart ? line.lastDay : line.day
+        let end = inPart ? line.day : line.lastDay
         let matching = grants.filter { grant in line.codes.contains { $0.code == grant.code } }
         let chosen = matching.filter { named.contains($0.id) }
         var units = max(1, line.thousandths)
         var rest = allowed
         var draws = [Draw]()
         for grant in chosen.isEmpty ? matching : chosen where grant.isLeft && units > 0 {
-            guard line.day >= (grant.firstDay ?? line.day),
-                line.lastDay <= (grant.lastDay ?? line.lastDay)
-            else { continue }
+            guard start >= (grant.firstDay ?? start), end <= (grant.lastDay ?? end) else {
+                continue
+            }
             let taken = min(units, grant.thousandths)
             let price = Int64(Int128(rest) * Int128(taken) / Int128(units))
             draws.append(
                 Draw(
                     authorisation: grant.id, line: grant.line, thousandths: taken,
-                    amount: min(price, grant.amount)))
+                    amount: min(price, grant.amountMax(thousandths: taken))))
             units -= taken
             rest -= price
         }

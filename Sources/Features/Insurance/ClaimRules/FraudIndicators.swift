@@ -1,6 +1,6 @@
 import CairnKit
 
-/// Signs that an officer should look at a claim. None of them changes an amount.
+/// Signs that an officer should look at a claim.
 struct FraudIndicators {
     /// A visit's or a dispense's time is widened by this, since the claim may count days in another
     /// time zone.
@@ -58,9 +58,6 @@ struct FraudIndicators {
         guard line.billed > 0 || claim.use != .claim else { return [] }
         let isDrug = claim.type == "pharmacy" || line.codes.contains(where: \.isDrug)
         let isDone = claim.use == .claim
-        let isCovered =
-            line.day >= ServiceDay.first(of: facts.coverageStart) ?? line.day
-            && line.lastDay <= ServiceDay.last(of: facts.coverageEnd) ?? line.lastDay
         // A period that is priced once does not say on which of its inner days she was seen.
         let isVisited = [line.day, line.lastDay].allSatisfy { day in
             visits.contains { Self.isNear($0, day) }
@@ -68,12 +65,22 @@ struct FraudIndicators {
         let signs: [(Bool, AdjudicationReason)] = [
             (!facts.hasPolicy, .noPolicy),
             (isDone && !isDrug && !isVisited, .noEncounter),
-            (line.lastDay > deathDay ?? line.lastDay, .afterDeath), (!isCovered, .outsideCoverage),
+            (isAfterDeath(line), .afterDeath), (!isCovered(line), .outsideCoverage),
             (isDone && isDrug && !isSupplied(line), .notDispensed),
             (isUnbundled(line), .unbundling),
             (isOutlier(line, service, isDrug: isDrug), .outlierVolume),
         ]
         return signs.filter(\.0).map(\.1)
+    }
+
+    /// Whether the patient was alive and insured on all of a line's days.
+    func isInsured(_ line: ClaimLine) -> Bool { isCovered(line) && !isAfterDeath(line) }
+
+    private func isAfterDeath(_ line: ClaimLine) -> Bool { line.lastDay > deathDay ?? line.lastDay }
+
+    private func isCovered(_ line: ClaimLine) -> Bool {
+        line.day >= ServiceDay.first(of: facts.coverageStart) ?? line.day
+            && line.lastDay <= ServiceDay.last(of: facts.coverageEnd) ?? line.lastDay
     }
 
     private static func isNear(_ period: Period, _ day: String) -> Bool {

@@ -57,7 +57,7 @@ struct AccountModel {
         var lines: [Shares] = []
         /// No day is accepted.
         var isDenied = true
-        /// An accepted day is suspect, so an officer must look.
+        /// A day that could be paid is suspect, so an officer must look.
         var mustWait = false
         /// Some day is suspect. Otherwise the rules must decide.
         var mayWait = false
@@ -76,6 +76,8 @@ struct AccountModel {
     private(set) var grants: [Grant]
     /// Of the old year and the new.
     private(set) var years = [Shares(), Shares()]
+    /// Of a unit, for each authorisation.
+    private let prices: [Int]
     private var taken: Set<String> = []
     private var acceptedUnits: [String: Int] = [:]
     private var billedUnits: [String: Int] = [:]
@@ -83,6 +85,7 @@ struct AccountModel {
     init(_ terms: Terms, grants: [Grant]) {
         self.terms = terms
         self.grants = grants
+        prices = grants.map { $0.amount / $0.units }
     }
 
     @discardableResult
@@ -97,10 +100,14 @@ struct AccountModel {
                 let service = "\(volume) \(line.site)"
                 var shares = Shares(writtenOff: line.units * line.unitPrice)
                 var isAccepted = false
-                if seen.insert(service).inserted, !taken.contains(service) {
-                    (shares, isAccepted) = settle(line, on: day, copayLeft: &copayLeft)
-                }
                 let isSuspect = !terms.covered.contains(day) || day > (terms.deathDay ?? day)
+                if seen.insert(service).inserted, !taken.contains(service) {
+                    if !isSuspect || line.service == .spa {
+                        (shares, isAccepted) = settle(line, on: day, copayLeft: &copayLeft)
+                    } else if line.service != .physio {
+                        verdict.mustWait = true
+                    }
+                }
                 billedUnits[volume, default: 0] += line.units
                 if isSuspect || billedUnits[volume, default: 0] > Self.unitsMax {
                     verdict.mayWait = true
@@ -109,7 +116,7 @@ struct AccountModel {
                     verdict.isDenied = false
                     taken.insert(service)
                     acceptedUnits[volume, default: 0] += line.units
-                    if isSuspect || acceptedUnits[volume, default: 0] > Self.unitsMax {
+                    if acceptedUnits[volume, default: 0] > Self.unitsMax {
                         verdict.mustWait = true
                     }
                 }
@@ -129,7 +136,7 @@ struct AccountModel {
         switch line.service {
         case .spa: return (Shares(uncovered: billed), false)
         case .scan: allowed = min(billed, line.units * Self.tariff)
-        case .physio: allowed = Self.draw(line, on: day, from: &grantsLeft)
+        case .physio: allowed = draw(line, on: day, from: &grantsLeft)
         case .care, .ward: break
         }
         let year = day < Self.newYear ? 0 : 1
@@ -154,14 +161,14 @@ struct AccountModel {
     }
 
     /// Takes a day's units from the oldest authorisations; gives the amount that they allow.
-    private static func draw(_ line: Line, on day: Int, from grants: inout [Grant]) -> Int {
+    private func draw(_ line: Line, on day: Int, from grants: inout [Grant]) -> Int {
         var wanted = line.units
         var allowed = 0
         for index in grants.indices {
             let grant = grants[index]
             guard grant.amount > 0, grant.days?.contains(day) != false else { continue }
             let units = min(wanted, grant.units)
-            let amount = min(units * line.unitPrice, grant.amount)
+            let amount = min(units * min(line.unitPrice, prices[index]), grant.amount)
             grants[index].units -= units
             grants[index].amount -= amount
             wanted -= units

@@ -187,6 +187,8 @@ import Testing
             #expect(answer.codes.first == "pending" && answer.codes.contains("outside-coverage"))
             let seen = try await stage.officer.get(answer.path).json
             #expect(seen.at("lines.lastDate") == "2025-06-10")
+            let decided = try await stage.officer.step(answer.path + "/decision")
+            #expect(decided.at("benefit") == (units == 10 ? "300.00" : "0.00"))
         }
     }
 
@@ -204,6 +206,13 @@ import Testing
         let overlap = try await run.submit([june("STAY", from: 2, units: 1, "900")])
         #expect(stay.benefit == "1000.00")
         #expect(overlap.codes.first == "pending" && overlap.codes.contains("overlap"))
+
+        try await run.submit([InsuranceStage.line("CARE", "100", on: "2025-06-01")])
+        let five = june("CARE", from: 1, units: 5, "500")
+        let period = try await run.submit([five])
+        #expect(period.codes.first == "pending" && period.codes.contains("overlap"))
+        let twice = try await run.submit([five])
+        #expect(twice.codes == ["denied", "duplicate"])
 
         try await run.authorise(InsuranceStage.line("PHYSIO", "80"))
         let ten = InsuranceStage.line("PHYSIO", "8000", #","quantity":{"value":10}"#)

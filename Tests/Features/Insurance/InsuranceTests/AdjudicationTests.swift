@@ -225,8 +225,6 @@ private func findings(_ resource: JSONObject) -> [String] {
                 try claim([item("a", "10", #","servicedDate":"2025-03-05""#)]), try facts(),
                 .noEncounter
             ),
-            (one, try facts { $0.deathDay = "2025-02" }, .afterDeath),
-            (one, try facts { $0.coverageEnd = "2025-02-28" }, .outsideCoverage),
             (drug, try facts(), .notDispensed), (drug, try dispensed(29), .notDispensed),
             (drug, try dispensed(30, on: "2025-02-20"), .notDispensed),
             (try claim([item("82465", "5"), item("83718", "5")]), try facts(), .unbundling),

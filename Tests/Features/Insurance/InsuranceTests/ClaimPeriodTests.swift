@@ -53,8 +53,45 @@ import Testing
         facts.coverageEnd = "2025-06-03"
         facts.deathDay = "2025-06-09"
         let result = plan.adjudicate(stay, facts)
-        #expect(result.status == .pending && result.reasons == [.afterDeath, .outsideCoverage])
-        #expect(result.lines[0].lastDay == "2025-06-10")
+        #expect(result.reasons == [.notInsured, .afterDeath, .outsideCoverage])
+        #expect(result.status == .pending && result.lines[0].lastDay == "2025-06-10")
+        #expect(result.lines[0].benefit == (units == 10 ? 3_000 : 0))
+        for amount: Int64 in [2_000, 3_000, 4_000] {
+            let set = plan.adjudicate(stay, facts, review: OfficerReview(amounts: [1: amount]))
+            let refused: Int? = units == 10 && amount <= 3_000 ? 7 : nil
+            #expect(set.benefit == amount && set.lines[0].refusedDays?.count == refused)
+        }
+        facts = covered
+        facts.deathDay = "2025-05"
+        #expect(plan.adjudicate(stay, facts).status == .pending)
+        #expect(plan.adjudicate(stay, facts, review: OfficerReview()).status == .denied)
+    }
+
+    @Test func onlyTheSamePeriodIsADuplicate() throws {
+        let claims = try [claim(june(1, 1)), claim(june(1, 10), units: 5), claim(june(1, 20))]
+        for (place, first) in claims.enumerated() {
+            for (other, second) in claims.enumerated() {
+                let result = plan.adjudicate(second, after(first))
+                #expect(result.reasons == [place == other ? .duplicate : .overlap])
+                #expect(result.status == (place == other ? .denied : .pending))
+            }
+        }
+    }
+
+    @Test func aUnitHasItsPriceAndAnOpenAuthorisationNeedsAnOfficer() throws {
+        let request = try claim(
+            june(1, 30), units: 5, price: 400, code: "physio", more: #","use":"preauthorization""#)
+        let visit = try claim(june(5, 5), price: 200, code: "physio")
+        var waiting = covered
+        waiting.add(AccountEntry(id: "0", request, plan.adjudicate(request, covered)))
+        #expect(plan.adjudicate(visit, waiting).status == .pending)
+
+        let facts = after(request, try claim(june(1, 3), units: 3, price: 150, code: "physio"))
+        #expect(plan.adjudicate(visit, facts).benefit == 8_000)
+        let across = try claim(june(28, 40), units: 2, price: 160, code: "physio")
+        #expect(plan.adjudicate(across, facts).status == .pending)
+        let granted = plan.adjudicate(across, facts, review: OfficerReview(allowsAll: true))
+        #expect(granted.lines[0].draws?.map(\.thousandths) == [2_000])
     }
 
     @Test func daysAreBilledOnce() throws {
@@ -73,6 +110,9 @@ import Testing
         var owing = covered
         owing.unrefunded = [AccountEntry(id: "0", first, plan.adjudicate(first, covered))]
         #expect(plan.adjudicate(first, owing).reasons == [.refundOpen])
+        var reopened = plan.adjudicate(first, after(first))
+        reopened.noteOpenRefunds(of: first, owing)
+        #expect(reopened.reasons == [.duplicate, .refundOpen])
     }
 
     @Test func unclearDatesGoToAnOfficer() throws {

@@ -24,7 +24,7 @@ extension ClaimDecider {
         let freed = try freedServices(of: content, result, on: account)
         var years: Set<Int> = freed.isEmpty && old.usage == (new?.usage ?? [:]) ? [] : old.years
         let hasAuthorisations = old.hasAuthorisations || new?.hasAuthorisations == true
-        let plan = try await self.plan(ofPolicy: outcome.policy)
+        let (plan, cover) = try await terms(ofPolicy: outcome.policy)
         let order = account.order
         var affected = [Identifier]()
         for other in order where other != id {
@@ -39,7 +39,9 @@ extension ClaimDecider {
             func recalculated(_ entries: [Identifier: AccountEntry], freeing: Set<String> = [])
                 -> Adjudication
             {
-                var facts = ClaimFacts(keeping: stored, of: bill)
+                var facts = cover
+                facts.deathDay = file.submission.insured.deathDate ?? cover.deathDay
+                facts.keep(stored, of: bill)
                 facts.duplicates.subtract(freeing)
                 for claim in order where claim != other {
                     if let part = entries[claim] { facts.addAmounts(of: part) }
@@ -69,20 +71,19 @@ extension ClaimDecider {
         }
     }
 
-    private func plan(ofPolicy number: String?) async throws -> InsurancePlan {
+    private func terms(ofPolicy number: String?) async throws -> (InsurancePlan, ClaimFacts) {
         if let number, let (id, entry) = try ledger.find(number, isPolicy: true),
             let policy = try await insurance.policyRegister.policy(id, entry, isInsurers: true)
         {
-            return policy.plan
+            return (policy.plan, policy.facts)
         }
-        return try await insurance.planCatalogue.plan("standard") ?? .standard
+        return (try await insurance.planCatalogue.plan("standard") ?? .standard, ClaimFacts())
     }
 }
 
 extension ClaimFacts {
-    /// The duplicates and the other insurers' payments that a decision found.
-    fileprivate init(keeping result: Adjudication, of claim: ClaimContent) {
-        self.init()
+    /// Takes over the duplicates and the other insurers' payments that a decision found.
+    fileprivate mutating func keep(_ result: Adjudication, of claim: ClaimContent) {
         var payments: [Int: Int64] = [:]
         var originals: Set<String> = []
         for (line, outcome) in zip(claim.lines, result.lines) {
@@ -92,6 +93,7 @@ extension ClaimFacts {
                 if outcome.duplicateDays?.contains(day.day) ?? outcome.reasons.contains(.duplicate)
                 {
                     duplicates.insert(identity)
+                    spanned.formUnion(day.identities.dropFirst())
                 } else {
                     originals.insert(identity)
                 }

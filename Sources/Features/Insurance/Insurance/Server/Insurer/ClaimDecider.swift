@@ -178,6 +178,11 @@ struct ClaimDecider: InsurancePart {
             guard event.kind != .decided || entry.isOpen,
                 (entry.status == .cancelled) == (status == .cancelled)
             else { throw Self.conflict(entry, "it awaits no decision") }
+            if event.kind == .reopened {
+                var facts = ClaimFacts()
+                account.inform(&facts, besides: id)
+                outcome.adjudication.noteOpenRefunds(of: try file.decided.0, facts)
+            }
             return try await commit(
                 outcome, as: status, in: file, of: (id, entry),
                 holding: status == .cancelled ? [] : entry.services, account, by: officer)
@@ -212,7 +217,12 @@ struct ClaimDecider: InsurancePart {
         account.inform(&facts, besides: id, replaced: draft.carried?.from)
         let tokens = try freeTokens(draft, on: account, noting: &facts)
         var result = draft.plan.adjudicate(draft.content, facts, review: draft.review)
-        if try !ClaimsContract.reverses(state.overlay) { result = result.withFormerReasons }
+        if try !ClaimsContract.reverses(state.overlay) {
+            result = result.withFormerReasons
+        } else if draft.overlooksRefund(in: result) {
+            let proposal = draft.plan.adjudicate(draft.content, facts)
+            if proposal.status == .pending { result = proposal }
+        }
         let paid = min(draft.earlier?.events.paid ?? 0, draft.earlier?.adjudication.benefit ?? 0)
         let isOnlyAppealed =
             entry.status == .appealed && !entry.wasDisputed
@@ -231,7 +241,8 @@ struct ClaimDecider: InsurancePart {
             for (part, isAccepted) in line.parts(in: outcome) where isAccepted {
                 var free = Array(
                     (part.identity.flatMap { tokens.first[$0] } ?? []).prefix(isPending ? 2 : .max))
-                for identity in part.identities.dropFirst() {
+                // A first day that another period holds is marked like a later one.
+                for identity in part.identities.dropFirst(free.isEmpty ? 0 : 1) {
                     free += (tokens.later[identity] ?? []).prefix(isPending ? 1 : .max)
                 }
                 services += free.map { $0.bytes.field }
