@@ -65,5 +65,6 @@ extension PrescriptionsFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
         .dispenseRecalled, .medicineRecalled, .allergyConflict, .medicineStopped, .medicineHeld,
         .medicineAlert, .medicineUnsigned, .medicineGiven, .medicineHidden, .ownMedicineHidden,
+        .dispenseUnfit,
     ]
 }

@@ -29,6 +29,7 @@ package enum SupplyChainFeature: NodeFeature, ContractProvider {
         context.services.add(
             service, as: (any BackgroundWorker).self, (any CaptureParticipant).self,
             (any DepartureSource).self, (any MemberCallHandler).self, (any NoticeSource).self)
+        context.services.add(UnfitDispenses(service), as: (any RecordNoticeSource).self)
         context.services.add(PackBridgeWorker(service), as: (any ChannelWorker).self)
     }
 }
@@ -40,7 +41,7 @@ extension SupplyChainFeature: StoreOwner {
 }
 
 extension SupplyChainFeature: NoticeKindProvider {
-    package static let noticeKinds: [Notice.Kind] = [.lotRecalled]
+    package static let noticeKinds: [Notice.Kind] = [.lotRecalled, .packUnfit]
 }
 
 extension CairnNode {

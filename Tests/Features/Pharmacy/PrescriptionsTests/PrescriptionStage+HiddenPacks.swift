@@ -118,6 +118,7 @@ extension PrescriptionStage {
 
     func hideWhichPacksFilledPrescriptions() async throws {
         var random = SeededGenerator(seed: 15)
+        let madeAt = Instant.format(Int64(net.nowMs) - 60_000)
         let codes = try await deliver()
         let common = codes.dropLast().flatMap { $0.shuffled(using: &random).dropLast() }
         let rare = codes[5][0]
@@ -160,6 +161,11 @@ extension PrescriptionStage {
         }
 
         try await refuseOvertakenFill(with: codes[5][1], of: Self.gtins[5], handed.count + 2)
+
+        // The maker finds that a pack was damaged before it left.
+        let late = #""condition":"damaged","time":"\#(madeAt)""#
+        try await trade(0, "hold", #"{"code":"\#(rare)",\#(late)}"#)
+        try await pharmacists[1].wait("/api/v1/inbox", for: "dispense-unfit")
 
         // The box returns with what is left in it.
         try await trade(1, "ship", #"{"codes":["\#(Self.box)"],"to":"Hospital","confirm":true}"#)

@@ -46,7 +46,7 @@ import Testing
         return lists.joined(separator: " | ")
     }
 
-    @Test func arrivalMattersOnlyForSignaturesRefusalsAndUnseenProducts() async throws {
+    @Test func arrivalMattersOnlyForSignaturesAndUnseenProducts() async throws {
         try await PackSite.with { site in
             try await addToASignedCase(site)
             site.renew()
@@ -102,10 +102,8 @@ import Testing
         let release = PackEvent(day: 3, by: 0, .release, [0])
         let sale = PackEvent(day: 4, by: 0, .dispense, [0])
         try await site.capture(held)
-        try await site.capture([sale], isRefused: true)
+        #expect(try await site.capture([sale]).shows("then not genuine (quarantined)"))
         try await site.capture([release])
-        try await site.require(held + [release])
-        try await site.capture([sale])
         try await site.require(held + [release, sale])
     }
 

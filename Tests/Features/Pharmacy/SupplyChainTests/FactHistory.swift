@@ -70,7 +70,6 @@ struct FactHistory {
     private mutating func move(_ kind: WirePackFact.Kind, _ unit: Int, box: Int) {
         let old = units[unit]
         let inside = contents(unit)
-        let isFit = unit >= Self.names.count && old.hold == WirePackHold.none && !old.isSpoilt
         var member = old.holder
         var subject: Identifier?
         var parent: Int?
@@ -94,7 +93,8 @@ struct FactHistory {
                 units[moved].holder = member
                 units[moved].recipient = nil
             }
-        case .dispense where isInStock(unit) && isFit: units[unit].status = .dispensed
+        case .dispense where isInStock(unit) && unit >= Self.names.count:
+            units[unit].status = .dispensed
         case .undo where old.status == .dispensed: units[unit].status = .active
         default: return
         }

@@ -24,6 +24,8 @@ import Testing
             try await newestFirstShipsAndADeclarationUndoes(maker, pharmacist)
             try await aReadingConcernsWhatWasInsideThen(maker)
             try await shippingExpiredPacksAsksFirst(maker)
+            try await onlyAnInspectionReleasesAndNoWriteOff(maker)
+            try await anUnfitDispenseCountsInBothOrders(maker, pharmacist, network)
         }
     }
 
@@ -50,6 +52,9 @@ import Testing
             for reply in [job, try await maker.get("/api/v1/packs/events")] {
                 #expect(reply.shows("whatever it did before version 3"))
             }
+            let journey = "/api/v1/packs/journey?code="
+            #expect(try await maker.get(journey + epc("O1")).shows(#""condition":"stolen""#))
+            #expect(try await maker.get(journey + epc("O2")).shows("destroying"))
             try await capture([declaration(of: theft)], as: maker)
             #expect(try await verdicts(["O1"], maker) == ["genuine"])
         }
@@ -130,8 +135,53 @@ import Testing
         let fields = list(["X1"]) + "," + Self.destination
         let asked = try await maker.post("/epcis/capture", json: event("shipping", 1, fields))
         #expect(asked.shows(#""success":false"#, "1 expired pack", "urn:cairn:confirmed"))
+        let lot = #""quantityList":[{"epcClass":"urn:epc:class:lgtin:9521234.054321.X1"}]"#
+        let recall = event("holding", 0, lot + #","disposition":"recalled""#)
+        let both = "[\(recall),\(event("shipping", 1, fields))]"
+        #expect(try await maker.post("/epcis/capture", json: both).shows("not even its recall"))
         let confirmed = event("shipping", 1, fields + #","urn:cairn:confirmed":true"#)
         #expect(try await capture([confirmed], as: maker).shows("shipped 1 unit"))
+        #expect(try await capture([confirmed], as: maker).shows("it was already stored"))
+    }
+
+    private func onlyAnInspectionReleasesAndNoWriteOff(_ maker: TestPerson) async throws {
+        let packs = ["non_sellable_other", "disposed", "expired"]
+        let holds = packs.map { event("holding", 1, list([$0]) + #","disposition":"\#($0)""#) }
+        let fit = list(packs) + #","disposition":"active""#
+        let job = try await capture(
+            [commissioning(packs)] + holds + [event("cycle_counting", 2, fit)], as: maker)
+        #expect(job.shows("the hold stays"))
+        #expect(try await verdicts([packs[0]], maker) == ["quarantined"])
+        try await capture([event("inspecting", 3, fit)], as: maker)
+        #expect(try await verdicts(packs, maker) == ["genuine", "quarantined", "quarantined"])
+        let release = #"{"code":"\#(epc(packs[1]))"}"#
+        #expect(try await maker.post("/api/v1/packs/release", json: release).shows("correction"))
+        try await capture([declaration(of: holds[1])], as: maker)
+        #expect(try await verdicts([packs[1]], maker) == ["genuine"])
+    }
+
+    private func anUnfitDispenseCountsInBothOrders(
+        _ maker: TestPerson, _ pharmacist: TestPerson, _ network: TestNetwork
+    ) async throws {
+        let packs = ["D1", "D2"]
+        func warm(_ pack: String) -> String {
+            let report = #"{"sensorReport":[{"type":"Temperature","uom":"CEL","value":15}]}"#
+            return event(
+                "sensor_reporting", 1, list([pack]) + #","sensorElementList":[\#(report)]"#)
+        }
+        try await capture([commissioning(packs), warm("D1")], as: maker)
+        let order = #"{"code":"\#(epc("D1"))","to":"Pharmacy"}"#
+        #expect(try await maker.post("/api/v1/packs/ship", json: order).shows("--confirm"))
+        let shipping = event("shipping", 2, list(packs) + "," + Self.destination)
+        let fault = "(cold chain broken): (01)\(PackLedger.gtin)(21)D1"
+        #expect(try await capture([shipping], as: maker).shows("shipped 2 units", fault))
+        try await network.agree()
+        let sale = [event("receiving", 4, list(packs)), event("dispensing", 6, list(packs))]
+        #expect(try await capture(sale, as: pharmacist).shows("dispensed 2 units", fault))
+        try await network.agree()
+        try await capture([warm("D2")], as: maker)
+        try await pharmacist.wait("/api/v1/inbox", for: "dispensed-pack-unfit", "(21)D1", "(21)D2")
+        #expect(try await verdicts(packs, maker) == ["already-dispensed", "already-dispensed"])
     }
 
     private static let destination =

@@ -42,6 +42,8 @@ private struct Desks {
             "/packs/ship", form: ["codes": codes[1], "to": "\(network[1].id)"])
         #expect(question.status == 422 && question.shows("confirmed"), "\(question.text)")
         try await act(maker, "ship", #"{\#(all),"to":"Pharmacy","confirm":true}"#)
+        let again = try await act(maker, "ship", #"{\#(all),"to":"Pharmacy","confirm":true}"#)
+        #expect(try again.json.at("summary")?.hasPrefix("no effect") == true)
         try await pharmacist.wait("/home", for: "Reported stolen: 1 pack", "In quarantine: 1 pack")
         try await act(pharmacist, "receive", "{\(all)}", fails: "reported damaged: 1 of 3 packs")
         try await act(pharmacist, "receive", #"{\#(all),"confirm":true}"#)

@@ -95,7 +95,8 @@ import Testing
         let atMs = ledger.ms(minute: 20)
         let inside = try ledger.state.contents(of: [Self.pallet], during: atMs...atMs).map(\.0)
         #expect(Set(inside) == [Self.pallet, Self.box, Self.pack, FactHistory.tokens[4]])
-        #expect(try ledger.record(.dispense, Self.pack, minute: 50) == .packColdChain)
+        #expect(
+            try ledger.record(.dispense, Self.pack, minute: 50, isStrict: true) == .packColdChain)
         #expect(try ledger.record(.retract, Self.pallet, minute: 20) == nil)
         #expect(try ledger.verdict(Self.pack) == .genuine)
     }
@@ -116,7 +117,8 @@ import Testing
             of: event, by: PackLedger.members[0], on: [Self.pack, Self.box])
         #expect(outcomes == [.inert(.packNotHeld), .absent])
         #expect(try ledger.record(.hold, Self.pack, minute: 11) == nil)
-        #expect(try ledger.record(.dispense, Self.pack, minute: 40, by: 1) == .packQuarantined)
+        let sale = try ledger.record(.dispense, Self.pack, minute: 40, by: 1, isStrict: true)
+        #expect(sale == .packQuarantined)
         #expect(try ledger.record(.retract, Self.box, minute: 19, by: 1) == nil)
         #expect(try ledger.record(.destroy, Self.pack, minute: 10) == nil)
         #expect(try ledger.verdict(Self.pack) == .destroyed)
@@ -275,10 +277,11 @@ extension PackLedger {
     @discardableResult
     fileprivate mutating func record(
         _ kind: WirePackFact.Kind, _ unit: Identifier, minute: Int, subject: Identifier? = nil,
-        by member: Int = 0
+        by member: Int = 0, isStrict: Bool = false
     ) throws -> RefusalReason? {
         var step = WireRecordFact()
         step.units = unit.bytes.field
+        step.strict = isStrict
         step.fact.kind = kind
         step.fact.event = Self.event(minute: minute).bytes.field
         step.fact.atMs = ms(minute: minute)

@@ -50,15 +50,12 @@ struct PackSite {
 
     /// Captures one member's events in one document; gives the job.
     @discardableResult
-    func capture(_ events: [PackEvent], isRefused: Bool = false, story: String = "") async throws
-        -> TestReply
-    {
+    func capture(_ events: [PackEvent], story: String = "") async throws -> TestReply {
         try await network.agree()
         let member = try #require(events.first).member
         let document = "[\(events.map(json).joined(separator: ","))]"
         let reply = try await people[member].post("/epcis/capture", json: document)
-        let isAsExpected = reply.shows(#""success":\#(!isRefused)"#)
-        try #require(isAsExpected, "\(events): \(reply.text)\n\(story)")
+        try #require(reply.shows(#""success":true"#), "\(events): \(reply.text)\n\(story)")
         return reply
     }
 

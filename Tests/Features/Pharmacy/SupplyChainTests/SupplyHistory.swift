@@ -31,10 +31,6 @@ struct SupplyHistory: CustomStringConvertible {
     private var model = PackModel([])
     /// The days on which something entered or left a container.
     private var repackingDays: Set<Int> = []
-    /// Packs that have been in a container.
-    private var packed: Set<Int> = []
-    /// Packs that some part of the events shows as unfit, so that a dispense could be refused.
-    private var doubtful: Set<Int> = []
 
     init(days: Int, using random: inout SeededGenerator) {
         model = PackModel(events)
@@ -56,15 +52,6 @@ struct SupplyHistory: CustomStringConvertible {
         next.apply(event)
         if next.units.contains(where: { $0.value.parent != model.units[$0.key]?.parent }) {
             repackingDays.insert(event.day)
-        }
-        packed.formUnion(next.units.filter { $0.value.parent != nil }.keys)
-        switch event.act {
-        case .hold, .measure:
-            doubtful.formUnion(event.units)
-            if event.units.contains(where: PackModel.containers.contains) {
-                doubtful.formUnion(packed)
-            }
-        default: break
         }
         events.append(event)
         // A container's first packing stands, since it decides whose container it is.
@@ -109,7 +96,7 @@ struct SupplyHistory: CustomStringConvertible {
         case (.measure, _):
             return event(reading(of: number, by: either, using: &random), by: either)
         case (.dispense, false) where PackModel.packs.contains(number):
-            return doubtful.contains(number) ? nil : event(.dispense, by: unit.holder)
+            return event(.dispense, by: unit.holder)
         case (.undo, false):
             let lastActive = model.eras.last { $0.units[number]?.status == .active }?.day ?? 0
             return day - lastActive > Self.undoDaysMax ? nil : event(.undo, by: unit.holder)

@@ -30,6 +30,8 @@ package struct CaptureJob: Sendable {
     let behaviour: CaptureErrorBehaviour
     let createdMs: Int64
     var finishedMs: Int64 = 0
+    /// Whether one of its new events is a recall.
+    var hasRecall = false
     /// Events that this job stored.
     package internal(set) var stored = 0
     /// Events that the repository had already.
@@ -44,14 +46,17 @@ package struct CaptureJob: Sendable {
 
     /// As the REST binding has it, with counts and effects of this server's own.
     var document: Document {
+        let loss =
+            "; nothing of the document was stored" + (hasRecall ? ", not even its recall" : "")
         let listed = errors.prefix(Self.errorsMax).map {
             Document.Problem(
                 type: "epcisException:ValidationException",
-                title: $0.isInvalid ? "Invalid event" : "Event refused", detail: $0.text,
-                status: 400)
+                title: $0.isInvalid ? "Invalid event" : "Event refused",
+                detail: $0.text + (behaviour == .rollback ? loss : ""), status: 400)
         }
         func rank(_ event: (key: Int, value: EventEffect)) -> (Int, Int) {
-            (event.value.result == .waiting ? 0 : event.value.result == .applied ? 2 : 1, event.key)
+            let isPlain = event.value.result == .applied || event.value == .duplicate
+            return (event.value.result == .waiting ? 0 : isPlain ? 2 : 1, event.key)
         }
         let reported = effects.sorted { rank($0) < rank($1) }.prefix(Self.errorsMax).map {
             Document.Effect(event: $0.key, result: $0.value.result, detail: $0.value.detail)

@@ -12,6 +12,8 @@ package struct EventEffect: Codable, Sendable, Equatable {
         case refused
     }
 
+    static let duplicate = EventEffect(.noEffect, "it was already stored")
+
     package let result: Result
     /// In lower case, and without a full stop.
     package let detail: String

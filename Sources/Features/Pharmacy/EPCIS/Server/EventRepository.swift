@@ -39,6 +39,11 @@ package final class EventRepository: Sendable {
         let seenMs = lastRecordTimeMs.withLock { $0 }
         var entries = try unknown(document.entries)
         job.duplicates = document.repeated + document.entries.count - entries.count
+        let new = Set(entries.map(\.index))
+        for entry in document.entries where !new.contains(entry.index) {
+            job.effects[entry.index] = .duplicate
+        }
+        job.hasRecall = entries.contains { $0.event.disposition == "recalled" }
         for participant in participants where !entries.isEmpty {
             let effects = try await participant.admit(
                 entries.map(\.event), behaviour: behaviour, by: caller)

@@ -1,4 +1,5 @@
 import CairnKit
+import SupplyChain
 import SupplyChainContract
 
 extension Notice.Kind {
@@ -7,6 +8,13 @@ extension Notice.Kind {
         "dispense-recalled", headline: "A pack that your pharmacy dispensed has been recalled",
         aboutType: "MedicationDispense"
     ) { "a dispensed pack was recalled; contact the patient: /pharmacy/dispenses/\($0)" }
+
+    /// For a pharmacist: the id of the MedicationDispense.
+    static let dispenseUnfit = Notice.Kind(
+        "dispense-unfit",
+        headline: "A pack that your pharmacy dispensed was warm, stolen or on hold",
+        aboutType: "MedicationDispense"
+    ) { "a dispensed pack was not genuine; contact the patient: /pharmacy/dispenses/\($0)" }
 
     /// For a patient or a guardian: the id of the MedicationDispense.
     static let medicineRecalled = Notice.Kind(
@@ -65,16 +73,32 @@ struct Recalls: RecordNoticeSource {
     }
 
     func notices(for reader: RecordReader, upTo nowMs: UInt64) throws -> [Notice] {
-        try Self.affecting(reader, upTo: nowMs).map {
+        let recalled = try Self.affecting(reader, upTo: nowMs).map {
             Notice(
                 kind: $0.isOwn ? .medicineRecalled : .dispenseRecalled, atMs: $0.atMs,
                 about: $0.found.row.fhirID)
         }
+        guard reader.request.caller.holds(.pharmacist) else { return recalled }
+        let unfit = try reader.access.services[UnfitDispenses.self].findings(upTo: nowMs)
+        var fills: [Identifier: UInt64] = [:]
+        for found in unfit {
+            if let fill = found.fill { fills[fill] = max(fills[fill] ?? 0, found.atMs) }
+        }
+        guard !fills.isEmpty else { return recalled }
+        let lots = Set(unfit.map { "\($0.lot)" })
+        let query = DispenseRecord.query(DispenseRecord.lotSystem, Array(lots), limit: .max)
+        let ids = try reader.records.index.rows(query, in: reader.forCounter().scope)
+            .map(\.row.fhirID)
+        return recalled
+            + ids.compactMap { id in
+                DispenseRecord.fill(of: id).flatMap { fills[$0] }
+                    .map { Notice(kind: .dispenseUnfit, atMs: $0, about: id) }
+            }
     }
 
     func address(of notice: Notice) -> String? {
         switch notice.kind {
-        case .dispenseRecalled: "/pharmacy/dispenses/\(notice.about)"
+        case .dispenseRecalled, .dispenseUnfit: "/pharmacy/dispenses/\(notice.about)"
         case .medicineRecalled: "/prescriptions"
         default: nil
         }

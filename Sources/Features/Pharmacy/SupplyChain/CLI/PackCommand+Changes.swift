@@ -110,7 +110,7 @@ extension PackCommand {
 
         @OptionGroup var codes: Codes
         @Option(help: "The name, id or registered GLN of the recipient.") var to: String
-        @Flag(help: "Ship packs although they are recalled, expired or on hold.")
+        @Flag(help: "Ship packs although they are recalled, expired, on hold or spoilt.")
         var confirm = false
         @OptionGroup var when: When
         @OptionGroup var change: Change

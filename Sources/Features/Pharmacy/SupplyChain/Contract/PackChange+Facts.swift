@@ -164,11 +164,11 @@ extension PackChange {
         }
         guard fact.kind == .dispense else { return }
         try spend(unit.childCount)
-        guard var lot = try state.lot(unit.lot), try state.children(of: token, unit).isEmpty else {
+        guard let lot = try state.lot(unit.lot), try state.children(of: token, unit).isEmpty else {
             throw PackRefusal(.packIsContainer, token)
         }
-        // A command is about a pack that is still on the counter.
-        if lot.recalledMs > fact.atMs, !isStrict { lot.recalledMs = 0 }
+        // A command is about a pack that is still on the counter. An event reports what happened.
+        guard isStrict || unit.withdrawn else { return }
         let then = fold.withCondition(WirePackState(), atMs: fact.atMs).folded(as: unit)
         if let reason = PackVerdict(then, lot, nowMs: fact.atMs).refusal {
             throw PackRefusal(reason, token)

@@ -31,9 +31,32 @@ extension PackChange {
             try count(old, -1, state)
             try count(unit, 1, state)
             try store(token, unit, &state)
+            try noteFault(of: token, unit, was: old, sinceMs: 0, &state)
             changed.append((token, unit))
         }
         return changed
+    }
+
+    /// Lists an unfit pack for its holder, also in stock: only the holder's node knows whether it
+    /// was handed over on prescription.
+    func noteFault(
+        of token: Identifier, _ unit: WirePackState, was old: WirePackState, sinceMs: UInt64?,
+        _ state: inout StateOverlay
+    ) throws {
+        guard keepsFacts, old.isUnfit || unit.isUnfit else { return }
+        let key = StateKey.packFault(token, holder: [UInt8](old.holder))
+        let known = try state.value(key, as: WirePackFact.self)
+        if known != nil { state.remove(key) }
+        guard let sinceMs, unit.status != .destroyed, unit.shipment.isEmpty, unit.away.isEmpty
+        else { return }
+        var fault = known ?? WirePackFact()
+        fault.subject = unit.lot
+        // Another ledger's report has no date, and concerns the time before the pack came here.
+        fault.atMs = known?.atMs == 0 ? 0 : sinceMs
+        fault.snapshot.statusMs = unit.status == .dispensed ? unit.statusMs : 0
+        if fault != known { fault.recordedMs = timeMs }
+        if let salt = salt(token) { fault.snapshot.salt = salt.bytes.field }
+        state.set(.packFault(token, holder: [UInt8](unit.holder)), fault)
     }
 
     func forward(spoilt packs: [(Identifier, WirePackState)], _ state: inout StateOverlay) throws {

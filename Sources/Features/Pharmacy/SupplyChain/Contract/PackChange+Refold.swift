@@ -26,6 +26,7 @@ extension PackChange {
             }
             if !old.children.isEmpty, guests[token] == nil { guests[token] = [] }
             var unit = fold.state.folded(as: old)
+            try noteFault(of: token, unit, was: old, sinceMs: fold.unfitMs, &state)
             guard unit != old else { continue }
             try requireRight(
                 toChange: token, from: old, to: unit, by: fact, sinceMs: sinceMs, state)

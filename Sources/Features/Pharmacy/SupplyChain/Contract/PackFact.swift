@@ -24,6 +24,8 @@ extension WirePackFact {
         case .retract: atMs = 0
         case .hold:
             hold.raise(to: stated.hold)
+            // With a subject, no release ends it.
+            if !stated.subject.isEmpty { subject = event }
             isWhole = isWhole && hold != WirePackHold.none
         case .pack, .unpack, .ship:
             subject = stated.subject

@@ -26,6 +26,7 @@ struct PackFold {
     private(set) var shippedMs: UInt64?
     private var holds: [(fromMs: UInt64, hold: WirePackHold)] = []
     private var brokenMs: UInt64?
+    private var isWrittenOff = false
 
     /// Links and stays that can be looked at for the work of one fact.
     private static let comparisonsPerFact = 8
@@ -76,6 +77,12 @@ struct PackFold {
         unit.hold = holds.last(where: { $0.fromMs <= atMs })?.hold ?? WirePackHold.none
         unit.coldChainBroken = brokenMs.map { $0 <= atMs } ?? false
         return unit
+    }
+
+    /// Since when it has been on hold or spoilt; `nil` if it is neither.
+    var unfitMs: UInt64? {
+        let heldMs = holds.reversed().prefix { $0.hold != WirePackHold.none }.last?.fromMs
+        return [heldMs, brokenMs].compactMap { $0 }.min()
     }
 
     // MARK: Where it was
@@ -157,7 +164,10 @@ struct PackFold {
         guard let firstMs = met.first?.atMs, firstMs <= untilMs else { return .inert(.packNotHeld) }
         guard let product else { return .applied }
         switch fact.kind {
-        case .hold: return raise(to: fact.hold, atMs: fact.atMs) ? .applied : .already
+        case .hold:
+            let writesOff = !fact.subject.isEmpty && !isWrittenOff
+            if writesOff { isWrittenOff = true }
+            return raise(to: fact.hold, atMs: fact.atMs) || writesOff ? .applied : .already
         case .warm:
             guard Identifier(fact.subject) == product else { return .already }
             spoil(atMs: firstMs)
@@ -177,6 +187,7 @@ struct PackFold {
     private mutating func release(atMs: UInt64) -> FactOutcome {
         guard let reason = state.hold.refusal else { return .already }
         guard state.hold == .quarantined else { return .inert(reason) }
+        guard !isWrittenOff else { return .inert(.packWrittenOff) }
         state.hold = WirePackHold.none
         holds.append((atMs, WirePackHold.none))
         return .applied

@@ -27,6 +27,7 @@ extension RefusalReason {
     package static let packStolen = RefusalReason("pack-stolen")
     package static let packDamaged = RefusalReason("pack-damaged")
     package static let packQuarantined = RefusalReason("pack-quarantined")
+    package static let packWrittenOff = RefusalReason("pack-written-off")
     package static let packSignedFor = RefusalReason("pack-signed-for")
     package static let packSettled = RefusalReason("pack-settled")
     package static let packInFuture = RefusalReason("pack-in-future")
@@ -68,6 +69,8 @@ extension Packs {
         .packStolen: "the pack was reported stolen",
         .packDamaged: "the pack was reported damaged",
         .packQuarantined: "the pack is in quarantine",
+        .packWrittenOff:
+            "the pack was reported disposed of, expired or recalled; only a correction ends that",
         .packSignedFor: "another member has it, and must first correct its receipt or cancellation",
         .packSettled: "a later step, such as a prescription's, has settled where it was then",
         .packInFuture: "the time is more than a day ahead",

@@ -142,6 +142,16 @@ extension StateKey {
     /// A `WireLotRecall`, by `Packs.recallID`.
     package static func recall(_ id: Digest) -> StateKey { packs("r", id.bytes) }
 
+    /// How the keys of a member's unfit packs begin; a pack's token follows.
+    package static func faultPrefix(of member: Identifier) -> [UInt8] {
+        packs("u", member.bytes).bytes
+    }
+    /// A `WirePackFact`: the pack's lot (`subject`), since when it is unfit (`atMs`), when that
+    /// became known (`recordedMs`), and when it was dispensed, or 0 (`snapshot.statusMs`).
+    static func packFault(_ token: Identifier, holder: [UInt8]) -> StateKey {
+        packs("u", holder + token.bytes)
+    }
+
     /// How the keys of a member's holdings begin; a lot's token follows.
     package static func holdingPrefix(of member: Identifier) -> [UInt8] {
         packs("h", member.bytes).bytes
@@ -234,6 +244,9 @@ extension WirePackState {
 
     /// Whether it is stolen, damaged or in quarantine.
     package var isHeld: Bool { hold != WirePackHold.none }
+
+    /// Whether it is on hold, or its cold chain is broken.
+    package var isUnfit: Bool { isHeld || coldChainBroken }
 
     /// Whether a member may take it out of a frozen channel. What was dispensed or destroyed stays.
     package func canExit(with member: Identifier) -> Bool {

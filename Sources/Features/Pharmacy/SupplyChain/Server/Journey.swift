@@ -8,6 +8,8 @@ struct Journey: Codable, Sendable {
         let time, member, step: String
         /// The container that the event was about, or that the pack went into or came out of.
         let container: String?
+        /// Why it put the pack on hold.
+        var condition: String?
     }
 
     struct Reading: Codable, Sendable {
@@ -46,6 +48,7 @@ struct JourneyEvent: Codable, Sendable {
     /// Whether an aggregation lists no children, and so means all.
     let isAboutAll: Bool
     let readings: [Journey.Reading]
+    let condition: String?
 }
 
 extension SupplyChain {
@@ -145,7 +148,7 @@ extension SupplyChain {
             steps.append(
                 Journey.Step(
                     time: Instant.format(event.timeMs), member: member, step: event.step,
-                    container: container.map { EPC($0).label }))
+                    container: container.map { EPC($0).label }, condition: event.condition))
             if chain() != before { stays.append((fromMs: event.timeMs, chain: chain())) }
         }
         // Loggers are read late, so a reading counts by its own time.
@@ -228,7 +231,7 @@ extension SupplyChain {
         let wanted = Set(uris.map(EPC.init))
         var room = SupplyChain.journeyReadingsMax
         let channels = shared(with: asker).map(\.name)
-        let shown = try await standing(events.filter { channels.contains($0.channel) })
+        let shown = try await counting(events.filter { channels.contains($0.channel) })
         return shown.map { event in
             let listed = event.epcs + event.outputEPCs
             let readings = event.readings.flatMap { reading in
@@ -237,19 +240,23 @@ extension SupplyChain {
                 }
             }.prefix(room)
             room -= readings.count
+            let hold = EventMeaning(event).acts.first { $0.kind == .hold }
             return JourneyEvent(
                 timeMs: event.eventTimeMs, step: event.bizStep ?? "observed",
                 listed: listed.filter(wanted.contains).map(\.uri),
                 parent: event.parent.flatMap { wanted.contains($0) ? $0.uri : nil },
                 action: event.type == "AggregationEvent" ? event.action : nil,
-                isAboutAll: listed.isEmpty, readings: Array(readings))
+                isAboutAll: listed.isEmpty, readings: Array(readings),
+                condition: hold.map { $0.writeOff ?? "\($0.hold)" })
         }.reversed()
     }
 }
 
 extension Journey.Step {
     /// Such as "packing, (00)…", in lower case.
-    var words: String { Self.words(for: step) + (container.map { ", \($0)" } ?? "") }
+    var words: String {
+        [Self.words(for: step), condition, container].compactMap { $0 }.joined(separator: ", ")
+    }
 
     /// A business step in plain words.
     static func words(for step: String) -> String {

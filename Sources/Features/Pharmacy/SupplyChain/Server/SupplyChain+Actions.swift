@@ -30,7 +30,11 @@ extension SupplyChain {
             seed: "\(seed)\(action) \(digest)\(channelName ?? "")")
         do {
             var outcome = try await run.perform(action)
-            if let effect = outcome.effect { outcome.summary += "; \(effect.words)" }
+            if let effect = outcome.effect {
+                // A reading is recorded even if it changes no pack.
+                let isIdle = effect.result == .noEffect && action != .temperature
+                outcome.summary = (isIdle ? "" : "\(outcome.summary); ") + effect.words
+            }
             return outcome
         } catch let error as PackCodeError {
             throw error.asBadRequest
@@ -337,7 +341,7 @@ struct ActionRun {
         if held > 0 {
             outcome.summary +=
                 "; still on hold: \(Counted.text(held, "pack")); only a correction takes back a "
-                + "report of theft or damage"
+                + "report of theft, damage, disposal, expiry or recall"
         }
         return outcome
     }

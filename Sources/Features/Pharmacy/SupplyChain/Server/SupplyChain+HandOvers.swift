@@ -14,7 +14,7 @@ package protocol HandOverSource: Sendable {
 }
 
 extension SupplyChain {
-    private var handOvers: (any HandOverSource)? { services.all((any HandOverSource).self).first }
+    var handOvers: (any HandOverSource)? { services.all((any HandOverSource).self).first }
 
     /// Its ledger's state, in which the packs that this member has handed over are dispensed.
     var overlay: StateOverlay {

@@ -11,6 +11,8 @@ struct EventMeaning: Sendable {
         /// What they go into or come out of.
         var container: EPC?
         var hold = WirePackHold.none
+        /// Of a quarantine that only a correction ends: its disposition.
+        var writeOff: String?
         /// Retiring a pallet's label leaves its packs alone.
         var sparesContainers = false
     }
@@ -22,6 +24,8 @@ struct EventMeaning: Sendable {
     /// The lots that it calls recalled.
     private(set) var recalled: [Lot] = []
     private(set) var acts: [Act] = []
+    /// What it calls fit, in a step that ends no quarantine.
+    private(set) var calledFit: [EPC] = []
     /// What it says that has no effect, and why.
     private(set) var remarks: [String] = []
 
@@ -142,17 +146,21 @@ struct EventMeaning: Sendable {
         if isDecommissioning || acts.contains(where: { $0.kind == .dispense }) {
             said.remove("inactive")
         }
+        let isFit = !said.isDisjoint(with: Self.releasing) && commissioned.isEmpty
         if said.contains("stolen") || said.contains("damaged") {
             let hold: WirePackHold = said.contains("stolen") ? .stolen : .damaged
             acts.append(Act(kind: .hold, epcs: epcs, hold: hold))
         } else if !said.isDisjoint(with: Self.quarantining)
             || ["holding", "sampling"].contains(event.bizStep)
         {
-            acts.append(Act(kind: .hold, epcs: epcs, hold: .quarantined))
+            let writeOff = ["disposed", "expired", "recalled"].first(where: said.contains)
+            acts.append(Act(kind: .hold, epcs: epcs, hold: .quarantined, writeOff: writeOff))
         } else if event.persistentDispositions("unset").contains(where: Self.quarantining.contains)
-            || !said.isDisjoint(with: Self.releasing) && acts.isEmpty && commissioned.isEmpty
+            || isFit && event.bizStep == "inspecting"
         {
             acts.append(Act(kind: .release, epcs: epcs))
+        } else if isFit {
+            calledFit = epcs
         } else if let foreign = said.sorted().first(where: { $0.contains(":") }) {
             remarks.append("the disposition \(foreign.prefix(100)) is not understood")
         }

@@ -36,6 +36,7 @@ extension EventPlan {
         record.fact.event = meaning.id(of: act).bytes.field
         record.fact.atMs = UInt64(clamping: meaning.timeMs)
         record.fact.hold = act.hold
+        if act.writeOff != nil { record.fact.subject = record.fact.event }
         // A reading that concerns no pack is no mistake.
         record.strict = isStrict && act.kind != .warm
         if let container = act.container {
@@ -112,8 +113,6 @@ extension EventPlan {
                 record.fact.kind = .hold
                 record.fact.hold = .quarantined
                 record.fact.event = dispute.bytes.field
-                // After the dispense, which would otherwise be refused as that of a held pack.
-                record.fact.atMs += 1
                 try add { $0.record = record }
             }
             awaited.obstacle = refused.reason

@@ -55,7 +55,7 @@ extension EventPlan {
     }
 
     /// Asks before packs are shipped that were recalled or expired at the time. Only a command also
-    /// asks about holds: an event's fate must not depend on whether the hold's event came first.
+    /// asks about holds and cold chains: an event's fate must not depend on which event came first.
     private func requireFit(_ units: [Unit], atMs: UInt64) async throws {
         let packs = try contents(of: units, during: atMs...atMs).filter { $0.status == .active }
         var unfit: [String: Int] = [:]
@@ -66,7 +66,7 @@ extension EventPlan {
             } else if ExpiryDate(day: lot.expiryDay).daysLeft(atMs: atMs) < 0 {
                 unfit["expired", default: 0] += packs.count
             } else if isStrict {
-                for pack in packs where pack.isHeld {
+                for pack in packs where pack.isUnfit {
                     unfit[PackVerdict(pack, lot, nowMs: atMs).words, default: 0] += 1
                 }
             }

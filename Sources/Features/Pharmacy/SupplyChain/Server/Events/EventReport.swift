@@ -9,12 +9,16 @@ struct EventReport {
     private(set) var inert: [EventPlan.Unit] = []
     /// Whether it names units of this member without having left facts on them.
     private(set) var lacksFacts = false
+    /// Whether facts of it were taken back.
+    private(set) var isRetracted = false
     private var done: [String] = []
     private var missing: [String] = []
     private var remarks: [String]
     private let member: Identifier
     private let state: StateOverlay
 
+    /// Units that an effect names for one fault.
+    private static let namedMax = 10
     private static let verbs: [WirePackFact.Kind: String] = [
         .receive: "received", .pack: "packed", .unpack: "unpacked", .empty: "emptied",
         .release: "ended the quarantine of", .warm: "recorded an excursion of",
@@ -30,7 +34,11 @@ struct EventReport {
         self.state = state
         remarks = meaning.remarks
         try addLots(of: meaning)
-        for act in meaning.acts { try add(act, id: meaning.id(of: act)) }
+        for act in meaning.acts { try add(act, of: meaning) }
+        let calledFit = try meaning.calledFit.compactMap { try EventPlan.Unit($0, state)?.token }
+        if try contents(of: calledFit, in: meaning).contains(where: { $0.1.isHeld }) {
+            remarks.append("the hold stays; only the step inspecting ends a quarantine")
+        }
         if meaning.acts.isEmpty, done.isEmpty, missing.isEmpty, remarks.isEmpty {
             remarks.append("nothing in it changes the state of a registered pack")
         }
@@ -73,19 +81,21 @@ struct EventReport {
         }
     }
 
-    private mutating func add(_ act: EventMeaning.Act, id: Identifier) throws {
+    private mutating func add(_ act: EventMeaning.Act, of meaning: EventMeaning) throws {
+        let id = meaning.id(of: act)
         let units = try known(act.epcs).filter { $0.isPack || !act.sparesContainers }
         guard !units.isEmpty else { return }
         if let container = act.container, try known([container]).isEmpty { return }
-        var applied = 0
+        var applied: [EventPlan.Unit] = []
         var idle: [String] = []
         var foreign: [EPC] = []
         let before = inert.count
         for (unit, outcome) in zip(
             units, try state.outcomes(of: id, by: member, on: units.map(\.token)))
         {
+            if outcome == .retracted { isRetracted = true }
             switch outcome {
-            case .applied: applied += 1
+            case .applied: applied.append(unit)
             case .already, .retracted: idle.append("\(unit.epc.label): it already was as it says")
             case .absent where act.kind == .warm:
                 idle.append("no reading left the range of a pack that was there at its time")
@@ -108,10 +118,48 @@ struct EventReport {
         }
         remarks += idle.prefix(1)
         try miss(foreign, "its holder has not shipped it to you")
-        guard applied > 0, let verb = Self.verbs[act.kind] ?? Self.holdVerbs[act.hold] else {
+        guard !applied.isEmpty, let verb = Self.verbs[act.kind] ?? Self.holdVerbs[act.hold] else {
             return
         }
-        done.append("\(verb) \(Counted.text(applied, "unit"))")
+        done.append("\(verb) \(Counted.text(applied.count, "unit"))")
+        if [.ship, .dispense, .release].contains(act.kind) { try addFaults(applied, in: meaning) }
+    }
+
+    /// Names the packs that were not genuine at the event's time, or else their containers.
+    private mutating func addFaults(_ units: [EventPlan.Unit], in meaning: EventMeaning) throws {
+        let atMs = UInt64(clamping: meaning.timeMs)
+        let then = try contents(of: units.map(\.token), in: meaning)
+        let parents = Dictionary(then.map { ($0.0, Identifier($0.1.parent)) }) { one, _ in one }
+        let named = Dictionary(units.map { ($0.token, $0.epc) }) { one, _ in one }
+        var unfit: [String: [String]] = [:]
+        for (token, var pack) in then {
+            guard var lot = try state.lot(pack.lot) else { continue }
+            if lot.recalledMs > atMs { lot.recalledMs = 0 }
+            pack.status = .active
+            let verdict = PackVerdict(pack, lot, nowMs: atMs)
+            guard verdict != .genuine, verdict != .inChannel else { continue }
+            let around = sequence(first: token) { parents[$0] ?? nil }.prefix(then.count)
+            let label = around.compactMap { named[$0] }.first?.label ?? "a container"
+            unfit[verdict.words, default: []].append(named[token] == nil ? "in \(label)" : label)
+        }
+        for (words, labels) in unfit.sorted(by: { $0.key < $1.key }) {
+            let names = Set(labels).sorted()
+            remarks.append(
+                "\(Counted.text(labels.count, "pack")) then not genuine (\(words)): "
+                    + names.prefix(Self.namedMax).joined(separator: ", ")
+                    + (names.count > Self.namedMax ? " and more" : ""))
+        }
+    }
+
+    /// The units and what was in them, as they were at the event's time.
+    private mutating func contents(of units: [Identifier], in meaning: EventMeaning) throws
+        -> [(Identifier, WirePackState)]
+    {
+        let atMs = UInt64(clamping: meaning.timeMs)
+        do { return try state.contents(of: units, during: atMs...atMs) } catch is PackRefusal {
+            remarks.append("it concerns too many packs to say whether all were genuine")
+            return []
+        }
     }
 
     /// The units that are on the ledger. Says what is the matter with the others.

@@ -113,6 +113,23 @@ extension SupplyChain {
         }
     }
 
+    /// Like `standing`, but with the declared events whose effect has no date, and so stays.
+    func counting(_ events: [EPCISEvent]) async throws -> [EPCISEvent] {
+        let declared = try await declaredKeys(near: events)
+        return try events.filter { event in
+            guard !event.isErrorDeclaration else { return false }
+            guard !declared.isEmpty, declared.contains(event.key) else { return true }
+            let meaning = EventMeaning(event)
+            let state = try on(ledgers.require(event.channel)).sharedOverlay
+            guard meaning.commissioned.isEmpty else { return false }
+            guard try Packs.keepsFacts(state) else { return true }
+            let height = try ContractVersions.table(records.state.overlay).begun.last
+            let activatedMs = try height.flatMap(ledgers.main.reader.header)?.timeMs ?? 0
+            return try event.recordTimeMs < activatedMs
+                && !EventReport(meaning, by: member, state).isRetracted
+        }
+    }
+
     /// The keys of those events that stored declarations retract, and perhaps of others.
     func declaredKeys(near events: [EPCISEvent]) async throws -> Set<String> {
         let times = events.map(\.eventTimeMs)
