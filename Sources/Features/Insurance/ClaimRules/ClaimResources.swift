@@ -19,6 +19,12 @@ package struct ClaimResources {
     package var paidDay: String?
     package var paymentReference: String?
     package var isCancelled = false
+    /// Whether the amounts are those of a decision that no longer stands.
+    package var isFormer = false
+    /// What the provider has to pay back, in minor units.
+    package var refundDue: Int64 = 0
+    /// `nil` for the adjudication's summary.
+    package var disposition: String?
     /// Further sentences, such as who decided.
     package var notes: [String] = []
 
@@ -88,15 +94,18 @@ package struct ClaimResources {
         let notes = (result.notes + notes + reasons.map(\.words)).enumerated().map { index, text in
             JSONObject(["number": index + 1, "type": "display", "text": text])
         }
-        let totals = Self.shares(result).map { category, part in
+        let totals = shares(result).map { category, part in
             JSONObject([
                 "category": Self.category(category), "amount": result.money(result.sum(part)),
             ])
         }
         let isPayable = result.use == .claim && result.benefit > 0 && !isCancelled
+        let overpayment = JSONObject.concept(Self.hl7 + "payment-adjustment-reason", "a002")
         let payment = JSONObject([
             "type": JSONObject.concept(Self.hl7 + "ex-paymenttype", "complete"), "date": paidDay,
-            "amount": result.money(result.benefit),
+            "adjustment": refundDue > 0 ? result.money(-refundDue) : nil,
+            "adjustmentReason": refundDue > 0 ? overpayment : nil,
+            "amount": result.money(isCancelled ? 0 : result.benefit),
             "identifier": JSONObject(["value": paymentReference]),
         ])
         return JSONObject([
@@ -104,14 +113,15 @@ package struct ClaimResources {
             "type": claim["type"] ?? JSONObject.concept(Self.hl7 + "claim-type", "professional"),
             "use": result.use.rawValue, "patient": patient, "created": created, "insurer": insurer,
             "outcome": result.status == .pending ? "queued" : "complete",
-            "disposition": result.summary,
+            "disposition": disposition ?? result.summary,
             "adjudication": [Self.decision(result.status)] + reasons.map(Self.entry),
-            "total": totals, "payment": isPayable ? payment : nil, "processNote": notes,
+            "total": totals, "payment": isPayable || refundDue > 0 ? payment : nil,
+            "processNote": notes,
         ])
     }
 
     private func entries(_ line: LineOutcome, _ result: Adjudication) -> [JSONObject] {
-        let amounts = Self.shares(result).compactMap { category, part -> JSONObject? in
+        let amounts = shares(result).compactMap { category, part -> JSONObject? in
             let isMain = ["submitted", "eligible", "benefit"].contains(where: category.hasSuffix)
             guard isMain || part(line) > 0 else { return nil }
             return JSONObject([
@@ -122,8 +132,8 @@ package struct ClaimResources {
     }
 
     /// The adjudication categories and their amounts. All but the first two add up to the first.
-    private static func shares(_ result: Adjudication) -> [(String, (LineOutcome) -> Int64)] {
-        let prefix = result.status == .pending ? "proposed-" : ""
+    private func shares(_ result: Adjudication) -> [(String, (LineOutcome) -> Int64)] {
+        let prefix = isFormer ? "former-" : result.status == .pending ? "proposed-" : ""
         let shares: [(String, (LineOutcome) -> Int64)] = [
             ("eligible", { $0.allowed }),
             ("deductible", { $0.deductible }), ("copay", { $0.copay }),

@@ -21,6 +21,9 @@ import Testing
             try await correctAfterPayment(stage)
             try await cancelTheOriginalOfADuplicate(stage)
             try await interruptANewDecision(stage)
+            try await correctTwice(stage)
+            let early = try await stage.submit(Stage.claim(Stage.line("H", "1", on: "2019-12-31")))
+            try await stage.officer.wait("/claims/\(early.id)/decide", for: "The policy runs from")
             try await correctAcrossAMerge(stage)
         }
     }
@@ -65,13 +68,47 @@ import Testing
 
         // The later claim now bears the rest of the deductible.
         #expect(try await officer.status(later.path + "/payment") == 409)
-        try await stage.clerk.wait("/fhir/ClaimResponse/\(later.id)", for: "queued")
+        try await stage.clerk.wait(
+            "/fhir/ClaimResponse/\(later.id)", for: "queued", "former-benefit", "granted 80.00")
+        try await officer.wait(later.path, for: "An approval now grants 24.00")
+        try await officer.wait("/claims/\(later.id)/decide", for: "24.00", "80.00")
         #expect(try await officer.step(later.path + "/decision").at("benefit") == "24.00")
 
         #expect(try await officer.get(right.path).json.at("due") == "-160.00")
+        #expect(right.json.at("payment.adjustment.value") == "-160.00")
         #expect(try await officer.status(right.path + "/refund", #"{"amount":"160.01"}"#) == 422)
         #expect(try await officer.step(right.path + "/refund").at("due") == "0.00")
         #expect(try await officer.status(right.path + "/refund") == 409)
+        #expect(try await officer.get("/fhir/ClaimResponse/\(right.id)").json["payment"] == nil)
+    }
+
+    private func correctTwice(_ stage: Stage) async throws {
+        func correction(of claim: ClaimAnswer, to day: String) -> String {
+            let related = #","related":[{"claim":{"reference":"Claim/\#(claim.id)"}}]"#
+            return Stage.claim(Stage.line("G", "50", on: day), more: related)
+        }
+        let paid = try await stage.submit(Stage.claim(Stage.line("G", "50", on: "2025-05-01")))
+        try await stage.officer.step(paid.path + "/payment")
+        try await stage.network.agree()
+        let submit = "/fhir/Claim/$submit"
+        let bodies = ["2025-05-02", "2025-05-03"].map { correction(of: paid, to: $0) }
+        async let one = stage.clerk.post(submit, json: bodies[0])
+        async let other = stage.clerk.post(submit, json: bodies[1])
+        let replies = try await [one, other].sorted { $0.status < $1.status }
+        try #require(replies.map(\.status) == [200, 409])
+        let right = ClaimAnswer(try replies[0].json)
+        let late = try await stage.clerk.post(submit, json: correction(of: paid, to: "2025-05-04"))
+        #expect(late.status == 409 && late.text.contains(right.id))
+        #expect(try await stage.clerk.get(right.path).json.at("status") == "settled")
+
+        let cancelled = try await stage.clerk.step(right.path + "/cancellation")
+        #expect(cancelled.at("benefit") == "0.00")
+        #expect(cancelled.at("summary")?.hasPrefix("Cancelled.") == true)
+        #expect(
+            try await stage.clerk.status(submit, correction(of: right, to: "2025-05-05")) == 200)
+        #expect(
+            try await stage.clerk.status(submit, correction(of: right, to: "2025-05-06")) == 409)
+        #expect(try await stage.officer.get("/api/v1/claims?patient=41").status == 422)
     }
 
     private func cancelTheOriginalOfADuplicate(_ stage: Stage) async throws {

@@ -116,9 +116,18 @@ struct CaseChange {
         var change = CaseChange(id: replaced, authority: authority, person: person, entry: earlier)
         // A payment is carried over only at the insurer that made it.
         let isCorrection = try earlier.insurer == entry.insurer && ClaimsContract.reverses(state)
+        if isCorrection {
+            guard try state.claim(correcting: replaced) == nil else { throw Refusal(.caseClosed) }
+            state.set(.insuranceSuccessor(replaced), token)
+            // What was paid on a withdrawn claim is refunded, and not carried over.
+            guard earlier.status != .cancelled else { return try change.requireStaff(state) }
+            state.set(.insurancePredecessor(id), change.token)
+            if try earlier.payments > 0 || state.carriesPayment(replaced) {
+                state.set(.insuranceCarried(id), token)
+            }
+        }
         try change.cancel(for: isCorrection ? token : change.token, &state)
         change.save(&state)
-        if isCorrection { state.set(.insurancePredecessor(id), change.token) }
     }
 
     mutating func applyToClaim(_ step: Step, _ state: inout StateOverlay) throws {
@@ -207,6 +216,9 @@ struct CaseChange {
             entry.approval = decision.file.outcome
         } else {
             withdrawApproval()
+            if isApproval, entry.payment == .nothing, try state.carriesPayment(id) {
+                entry.payment = .received
+            }
         }
         if entry.status == .cancelled, try state.openReversal(of: id) != nil {
             state.remove(.insuranceReversal(id))

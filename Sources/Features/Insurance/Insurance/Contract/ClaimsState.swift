@@ -43,6 +43,16 @@ extension StateKey {
         StateKey(contract: .claims, [UInt8(ascii: "p")] + id.bytes)
     }
 
+    /// The claim that corrects this one.
+    static func insuranceSuccessor(_ id: Identifier) -> StateKey {
+        StateKey(contract: .claims, [UInt8(ascii: "n")] + id.bytes)
+    }
+
+    /// Is there for a correction that takes over a payment.
+    static func insuranceCarried(_ id: Identifier) -> StateKey {
+        StateKey(contract: .claims, [UInt8(ascii: "m")] + id.bytes)
+    }
+
     /// The claim that holds a service token or a turn token.
     package static func insuranceToken(_ token: Digest) -> StateKey {
         StateKey(contract: .claims, [UInt8(ascii: "t")] + token.bytes)
@@ -68,6 +78,15 @@ extension StateOverlay {
     /// The claim that a correction replaced.
     package func claim(correctedBy id: Identifier) throws -> Identifier? {
         try claim(at: .insurancePredecessor(id))
+    }
+
+    /// The correction that replaced a claim.
+    package func claim(correcting id: Identifier) throws -> Identifier? {
+        try claim(at: .insuranceSuccessor(id))
+    }
+
+    func carriesPayment(_ id: Identifier) throws -> Bool {
+        try claim(at: .insuranceCarried(id)) != nil
     }
 
     private func claim(at key: StateKey) throws -> Identifier? {

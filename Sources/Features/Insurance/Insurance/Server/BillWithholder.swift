@@ -110,13 +110,20 @@ extension ClaimView {
         }
         claim = Data(bare.bytes)
         withheld = [WithheldRecord("Claim/\(id)", reason)]
-        for place in (adjudication?.lines ?? []).indices {
-            adjudication?.lines[place].code = Self.placeholder.uppercased()
-            adjudication?.lines[place].display = Self.placeholder
-            adjudication?.lines[place].authorisation = nil
-            adjudication?.lines[place].draws = nil
-            adjudication?.lines[place].quantity = nil
+        adjudication = adjudication.map(Self.withoutServices)
+        proposal = proposal.map(Self.withoutServices)
+    }
+
+    private static func withoutServices(_ full: Adjudication) -> Adjudication {
+        var result = full
+        for place in result.lines.indices {
+            result.lines[place].code = placeholder.uppercased()
+            result.lines[place].display = placeholder
+            result.lines[place].authorisation = nil
+            result.lines[place].draws = nil
+            result.lines[place].quantity = nil
         }
+        return result
     }
 
     private static func withoutService(_ line: JSONView) -> JSONObject {

@@ -2,6 +2,27 @@ import CairnKit
 import ClaimRules
 
 extension ClaimView {
+    /// Where the claim and its money stand, in plain words; `nil` until the insurer has answered.
+    var summary: String? {
+        guard let result = adjudication else { return nil }
+        var sentences = [result.summary]
+        if status == .cancelled {
+            sentences = ["Cancelled. The insurer pays nothing for this claim."]
+        } else if events.isReopened {
+            let former = result.money(result.sum(\.benefit))
+            sentences = ["Reopened for an officer. The former decision granted \(former)."]
+        } else if status == .settled, due == 0, events.total(of: [.carried]) > 0 {
+            sentences.append("It is settled, and nothing more is due.")
+        }
+        if let proposal {
+            sentences.append("An approval now grants \(result.money(proposal.sum(\.benefit))).")
+        }
+        if isRefundable {
+            sentences.append("The provider owes \(insurer) a refund of \(result.money(-due)).")
+        }
+        return sentences.joined(separator: " ")
+    }
+
     /// Writes the decision as FHIR resources.
     func resources() throws -> ClaimResources {
         let claim = try resource
@@ -11,6 +32,9 @@ extension ClaimView {
             request: JSONObject.reference("Claim/\(id)"))
         resources.id = id
         resources.isCancelled = status == .cancelled
+        resources.isFormer = status == .cancelled || events.isReopened
+        resources.refundDue = isRefundable ? -due : 0
+        resources.disposition = summary
         resources.coverage = policy.map {
             JSONObject([
                 "identifier": JSONObject.identifier(PolicyView.system, $0), "display": planName,
@@ -31,12 +55,6 @@ extension ClaimView {
         }
         if status == .appealed || status == .disputed {
             resources.notes.append("The patient has \(status) this claim.")
-        }
-        if events.isReopened, status != .cancelled {
-            resources.notes.append("The claim was reopened. Its amounts will be calculated again.")
-        }
-        if isRefundable, let owed = adjudication?.money(-due) {
-            resources.notes.append("The provider owes \(insurer) a refund of \(owed).")
         }
         return resources
     }

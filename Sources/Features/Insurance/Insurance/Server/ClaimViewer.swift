@@ -73,6 +73,7 @@ struct ClaimViewer: InsurancePart {
         if parties.isOfficer(reader), let file = try await insurance.decider.file(id, entry) {
             try insurance.citedCopies.note(fetches ? .opening : .listing, of: entry, reader)
             found = try view(id, entry, file)
+            if fetches { found?.proposal = try await insurance.settler.proposal(id, entry, file) }
             if let reason = bills[id] {
                 try found?.withholdServices(because: reason)
             } else if fetches {
@@ -135,6 +136,12 @@ struct ClaimViewer: InsurancePart {
             return parties.isStaff(reader) || parties.isOfficer(reader) ? nil : reader.request.own
         }
         let found = try reader.cited(patient.hasPrefix("Patient/") ? patient : "Patient/" + patient)
+        guard found != nil || !parties.isOfficer(reader) else {
+            throw NodeError(
+                .unprocessable, "an insurer does not file patients under their providers' ids",
+                hint: "search by name on the console's page /find-claims, or by that id with "
+                    + "GET /fhir/Claim?patient=ID")
+        }
         return Set([found?.data.subject].compactMap { $0 })
     }
 

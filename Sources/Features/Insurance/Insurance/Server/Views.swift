@@ -12,7 +12,7 @@ enum ClaimStatus: String, Codable, Sendable, CaseIterable {
     case approved, partial, denied, cancelled
     /// The payer has signed the payment.
     case paid
-    /// The payee has signed too.
+    /// The payee has signed too, or the payment for a replaced claim covers it.
     case settled
 
     /// The officer's queue.
@@ -132,6 +132,8 @@ struct ClaimView: Codable, Sendable {
     var planName: String?
     /// `nil` until the insurer has answered. Only its officers get the fraud indicators.
     var adjudication: Adjudication?
+    /// For an officer who reads it singly: what an approval would grant now, if that differs.
+    var proposal: Adjudication?
     /// The id of the officer who is responsible for the decision.
     var officer: String?
     /// Oldest first.

@@ -64,10 +64,10 @@ extension ClaimDocument {
         submitted = Instant.format(Int64(clamping: view.submittedMs))
         use = result?.use.rawValue
         currency = result?.currency
-        summary = result?.summary
+        summary = view.summary
         billed = view.decimal(result?.billed)
-        benefit = view.decimal(result?.benefit)
-        patientShare = view.decimal(result?.patientShare)
+        benefit = view.share(result?.benefit)
+        patientShare = view.share(result?.patientShare)
         paid = view.decimal(view.paid)
         due = result?.use == .claim ? view.decimal(view.due) : nil
         reasons = result?.reasons.nonEmpty
@@ -82,11 +82,11 @@ extension ClaimDocument {
     /// The whole document of a claim, with its resources.
     static func bytes(of view: ClaimView) throws -> [UInt8] {
         var document = ClaimDocument(view)
-        document.lines = view.shownLines.nonEmpty?.map {
+        document.lines = view.shownLines(of: view.adjudication).nonEmpty?.map {
             Line(
                 sequence: $0.sequence, code: $0.code, display: $0.display, date: $0.day,
                 billed: view.decimal($0.billed), allowed: view.decimal($0.allowed),
-                benefit: view.decimal($0.benefit), patientShare: view.decimal($0.patientShare),
+                benefit: view.share($0.benefit), patientShare: view.share($0.patientShare),
                 otherPayer: view.decimal($0.otherPayer), writtenOff: view.decimal($0.writtenOff),
                 reasons: $0.reasons.nonEmpty, lastDate: $0.lastDay, quantity: $0.quantity,
                 duplicateDates: $0.duplicateDays)
@@ -169,6 +169,9 @@ extension InsurancePlan {
 }
 
 extension ClaimView {
+    /// Nobody owes a share of a cancelled claim.
+    fileprivate func share(_ minor: Int64?) -> String? { decimal(status == .cancelled ? 0 : minor) }
+
     fileprivate func decimal(_ minor: Int64?) -> String? {
         minor.flatMap { adjudication?.money($0).decimalText }
     }

@@ -105,6 +105,26 @@ struct ClaimDecider: InsurancePart {
         _ id: Identifier, _ file: ClaimFile, citing cited: [JSONView], review: OfficerReview?,
         by officer: Caller?
     ) async throws -> ClaimReport {
+        let (draft, name) = try await prepare(id, file, citing: cited, review: review, by: officer)
+        return try await onAccount(name) { try await record(draft, $0) }
+    }
+
+    /// What an officer's review would come to now. Nothing is recorded.
+    func preview(
+        _ id: Identifier, _ file: ClaimFile, citing cited: [JSONView], review: OfficerReview
+    ) async throws -> Adjudication {
+        let (draft, name) = try await prepare(id, file, citing: cited, review: review, by: nil)
+        let account = try await insurance.accountBook.account(name)
+        var facts = draft.facts
+        account.inform(&facts, besides: id)
+        _ = try freeTokens(draft, on: account, noting: &facts)
+        return draft.plan.adjudicate(draft.content, facts, review: review)
+    }
+
+    private func prepare(
+        _ id: Identifier, _ file: ClaimFile, citing cited: [JSONView], review: OfficerReview?,
+        by officer: Caller?
+    ) async throws -> (draft: DecisionDraft, account: String) {
         let claim = try readable { try file.submission.claim.content.json }
         let earlier: ClaimOutcome? = file.outcome.isEmpty ? nil : try file.outcome.decoded()
         var content = try readable { try ClaimContent(claim) }
@@ -140,7 +160,7 @@ struct ClaimDecider: InsurancePart {
             facts: facts, review: review,
             officer: try officer ?? parties.responsibleOfficer(policy?.entry.officer ?? Data()),
             carried: carried)
-        return try await onAccount(name) { try await record(draft, $0) }
+        return (draft, name)
     }
 
     /// What was paid on the claim that a correction replaces, if it can count towards this one.

@@ -57,9 +57,7 @@ struct ClaimSettler: InsurancePart {
             review = review.completed(by: file.review, lines: lines.map(\.sequence))
             var file = file
             file.review = review
-            let cited = try await insurance.citedCopies.resources(
-                insurance.citedCopies.currentEvidence(id, entry, file), of: entry,
-                bill: file.submission.claim)
+            let cited = try await self.cited(id, entry, file)
             try insurance.reverser.willReplace(id, fileVersion: entry.fileVersion)
             _ = try await insurance.decider.adjudicate(
                 id, file, citing: cited, review: review, by: reader.request.caller)
@@ -75,6 +73,38 @@ struct ClaimSettler: InsurancePart {
             }
         }
         return try await insurance.viewer.claim(reader, id)
+    }
+
+    /// What `decide` would grant without amounts; `nil` if the file says that already, or if the
+    /// claim cannot be approved now.
+    func proposal(_ id: Identifier, _ entry: WireInsuranceEntry, _ file: ClaimFile) async throws
+        -> Adjudication?
+    {
+        let earlier: ClaimOutcome = try file.outcome.decoded()
+        let lines = earlier.adjudication.lines
+        let isReopened = earlier.events.isReopened
+        guard entry.isOpen, earlier.adjudication.use != .preauthorization,
+            isReopened || earlier.adjudication.status == .pending
+        else { return nil }
+        let review = OfficerReview(benefitMax: isReopened ? file.review?.benefitMax : nil)
+            .completed(by: file.review, lines: lines.map(\.sequence))
+        do {
+            let result = try await insurance.decider.preview(
+                id, file, citing: cited(id, entry, file), review: review)
+            let shares = [result.lines, lines].map { $0.map { [$0.benefit, $0.patientShare] } }
+            return shares[0] == shares[1] ? nil : result
+        } catch is NodeError {
+            // The claim must stay readable. An approval meets the same error, and reports it.
+            return nil
+        }
+    }
+
+    private func cited(_ id: Identifier, _ entry: WireInsuranceEntry, _ file: ClaimFile)
+        async throws -> [JSONView]
+    {
+        try await insurance.citedCopies.resources(
+            insurance.citedCopies.currentEvidence(id, entry, file), of: entry,
+            bill: file.submission.claim)
     }
 
     /// The payer signs for the amount that is due.

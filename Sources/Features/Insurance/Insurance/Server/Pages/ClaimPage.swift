@@ -20,6 +20,7 @@ extension InsuranceHandler {
         let primary: [ClaimAction?] = [.decide, .pay, .confirm, .refund]
         let questions = isStaff ? try await questionSection(claim) : nil
         let authorised = try await authorisations(for: claim)
+        let coverage = try await coverage(of: claim)
         let others = try await otherClaims(beside: claim)
         let section: PageSection = { [buttons] html in
             html.element("p", [("class", "lead"), ("id", "outcome")]) { html in
@@ -39,7 +40,7 @@ extension InsuranceHandler {
                     html.linkButton("Policy account", "/policies/\(policy)#account")
                 }
             }
-            if isOfficer { html.referral(of: claim) }
+            if isOfficer { html.referral(of: claim, coverage: coverage) }
             html.claimFacts(claim)
             html.claimLines(claim, isForPatient: !isStaff)
             authorised?(&html)
@@ -50,6 +51,14 @@ extension InsuranceHandler {
         }
         return await page(claim.title, [section])
     }
+
+    /// For an officer: the period of the policy that a claim's services lie outside.
+    func coverage(of claim: ClaimView) async throws -> String? {
+        guard isOfficer, claim.adjudication?.reasons.contains(.outsideCoverage) == true,
+            let policy = claim.policy.flatMap({ Identifier(hex: $0) })
+        else { return nil }
+        return try await service.policyRegister.views(of: [policy], reader).first?.period
+    }
 }
 
 extension ClaimView {
@@ -59,10 +68,10 @@ extension ClaimView {
             && adjudication?.patientShare ?? 0 > 0
     }
 
-    /// The lines of its adjudication. An outcome of release 0.8.0 or earlier lacks their last days
+    /// The lines of an adjudication. An outcome of release 0.8.0 or earlier lacks their last days
     /// and quantities, which the bill then gives.
-    var shownLines: [LineOutcome] {
-        var lines = adjudication?.lines ?? []
+    func shownLines(of result: Adjudication?) -> [LineOutcome] {
+        var lines = result?.lines ?? []
         for (place, billed) in zip(lines.indices, content?.lines ?? [])
         where (lines[place].sequence, lines[place].day) == (billed.sequence, billed.day) {
             if billed.lastDay > billed.day { lines[place].lastDay = billed.lastDay }
@@ -166,7 +175,7 @@ extension HTML {
     }
 
     /// Why a claim waits for an officer.
-    mutating func referral(of claim: ClaimView) {
+    mutating func referral(of claim: ClaimView, coverage: String?) {
         guard ClaimStatus.queue.contains(claim.status) else { return }
         let decided = claim.events.lastIndex { $0.kind == .adjudicated || $0.kind == .decided }
         var causes = [String]()
@@ -180,13 +189,16 @@ extension HTML {
                 causes += line.reasons.filter(\.needsOfficer).map { "\(line.display): \($0.words)" }
             }
         }
+        if claim.events.isReopened, claim.adjudication?.reasons.contains(.refundOpen) == true {
+            causes.append(AdjudicationReason.refundOpen.words)
+        }
+        if let coverage { causes.append("The policy runs \(coverage).") }
         section("Why it needs a decision", id: "referral") { html in
             for cause in causes { html.paragraph(cause, style: "typed") }
             guard claim.events.isReopened else { return }
             html.paragraph(
-                "A change to another claim on the policy can reopen this one. The amounts below "
-                    + "are those of its last decision. Approving them unchanged applies the plan "
-                    + "to the account as it is now.", style: "quiet")
+                "A change to another claim on the policy can reopen this one. An approval applies "
+                    + "the plan to the account as it is now.", style: "quiet")
         }
     }
 
@@ -194,14 +206,16 @@ extension HTML {
     mutating func claimLines(_ claim: ClaimView, isForPatient: Bool) {
         guard let full = claim.adjudication else { return }
         var result = full
-        result.lines = claim.shownLines
+        result.lines = claim.shownLines(of: claim.proposal ?? full)
         if isForPatient { result = result.withoutIndicators }
         let isPending = result.status == .pending
         var columns: [(name: String, part: (LineOutcome) -> Int64)] = [
             (localized("Billed"), { $0.billed })
         ]
         let isUninsured = full.lines.contains { $0.reasons.contains(.noPolicy) }
-        if !(isPending && (isForPatient || isUninsured)), result.use != .preauthorization {
+        if !(isPending && (isForPatient || isUninsured)), result.use != .preauthorization,
+            claim.status != .cancelled
+        {
             let rare: [(name: String, part: (LineOutcome) -> Int64)] = [
                 (localized("Other insurer"), { $0.otherPayer }),
                 (localized("Not payable"), { $0.writtenOff }),
@@ -211,8 +225,12 @@ extension HTML {
                 (isForPatient ? localized("You pay") : "Patient pays", { $0.patientShare }))
             columns.append((localized("Insurer pays"), { $0.benefit }))
         }
+        if claim.proposal != nil, columns.count > 1 {
+            let former = Dictionary(full.lines.map { ($0.sequence, $0.benefit) }) { $1 }
+            columns.append(("Insurer, before", { former[$0.sequence] ?? 0 }))
+        }
         let title =
-            isPending && columns.count > 1 && !claim.events.isReopened
+            claim.proposal != nil || isPending && columns.count > 1 && !claim.events.isReopened
             ? "Services, as the plan would pay them" : localized("Services")
         section(title, id: "lines") { html in
             let general = result.claimReasons.filter { $0 != .totalMismatch }.map {
@@ -315,7 +333,7 @@ extension HTML {
     fileprivate mutating func claimHistory(_ claim: ClaimView) {
         section(localized("History"), id: "history") { html in
             html.claimSteps(claim.steps)
-            if claim.status == .settled {
+            if claim.status == .settled, claim.events.contains(where: { $0.kind == .paid }) {
                 html.paragraph(
                     localized("\(claim.provider) has confirmed the payment."), style: "quiet")
             }

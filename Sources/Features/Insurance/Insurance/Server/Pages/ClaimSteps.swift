@@ -5,7 +5,9 @@ import ClaimRules
 extension InsuranceHandler {
     func decisionForm() async throws -> Response {
         let claim = try await claim(for: .decide, "decided")
-        let lines = (claim.adjudication?.lines ?? []).filter { line in
+        let shown = (claim.proposal ?? claim.adjudication)?.lines ?? []
+        let benefits = shown.map { "\($0.benefit)" }.joined(separator: " ")
+        let lines = shown.filter { line in
             line.duplicateDays != nil
                 || !line.reasons.contains { [.duplicate, .noPrice, .currency].contains($0) }
         }
@@ -33,22 +35,29 @@ extension InsuranceHandler {
             + [
                 Field(
                     "note", "Explanation", .lines,
-                    hint: "The patient and the provider will read it.")
+                    hint: "The patient and the provider will read it."),
+                Field("shown", "", .hidden, initial: benefits),
             ]
         let authorised = try await authorisations(for: claim)
+        let coverage = try await coverage(of: claim)
         let form = Form(
             "Decide", action: claim.path + "/decide", fields: fields, button: "Save decision",
             cancel: claim.path
         ) { html in
             html.styleSheet("insurance.css")
             html.insuranceFacts([("Patient", claim.patientName), ("Provider", claim.provider)])
-            html.referral(of: claim)
+            html.referral(of: claim, coverage: coverage)
             html.claimLines(claim, isForPatient: false)
             authorised?(&html)
         }
         return try await answer(form) { values in
-            try await service.settler.decide(reader, id, Self.review(of: lines, in: claim, values))
-                .path
+            let review = try Self.review(of: lines, in: claim, values)
+            guard review.isDenial || values["shown"] ?? benefits == benefits else {
+                throw NodeError(
+                    .conflict, "the amounts have changed since the form was opened",
+                    hint: "open the claim again to see them")
+            }
+            return try await service.settler.decide(reader, id, review).path
         }
     }
 

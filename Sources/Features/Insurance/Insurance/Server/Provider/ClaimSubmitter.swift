@@ -123,9 +123,14 @@ struct ClaimSubmitter: InsurancePart {
             command.record = write.record.bytes.field
             command.version = write.sidecar.version
             stored = write.stored
-            try await ledger.act(
+            if let refusal = try await ledger.attempt(
                 .submit(command), on: id, for: request.caller.person,
                 writing: ([write], request.caller))
+            {
+                // This names a correction that another desk has submitted meanwhile.
+                _ = try await corrected(by: claim, at: insurer, reader)
+                throw InsuranceLedger.error(refusal)
+            }
         }
         let claim = if let stored { stored } else { try await submitted(ledger.entry(id)) }
         guard try stored != nil || reader.cited(claim.row.reference) != nil else {
@@ -168,6 +173,7 @@ struct ClaimSubmitter: InsurancePart {
     private func corrected(by claim: JSONView, at insurer: Identifier, _ reader: RecordReader)
         async throws -> Identifier?
     {
+        var cancelled = [Identifier]()
         for related in claim.items("related") {
             guard !related.codes("relationship").contains("associated") else { continue }
             let named = try await claims(named: related, reader)
@@ -179,8 +185,7 @@ struct ClaimSubmitter: InsurancePart {
             }
             for row in named {
                 guard let (id, entry) = try ledger.find(row.fhirID, isPolicy: false),
-                    Identifier(entry.record) == row.record, Identifier(entry.insurer) == insurer,
-                    entry.status != .cancelled
+                    Identifier(entry.record) == row.record, Identifier(entry.insurer) == insurer
                 else { continue }
                 let earlier = try JSONDocument(parsing: try await submitted(entry).content).root
                 guard earlier["use"]?.string == claim["use"]?.string,
@@ -189,16 +194,32 @@ struct ClaimSubmitter: InsurancePart {
                     })
                 else { continue }
                 guard try isSamePatient(earlier, claim) else {
-                    guard related.codes("relationship").contains("prior") else { continue }
+                    guard entry.status != .cancelled,
+                        related.codes("relationship").contains("prior")
+                    else { continue }
                     throw NodeError(
                         .unprocessable, "the claim to be corrected is for another patient",
                         hint: "cancel that claim, and submit this one as a new claim")
                 }
-                try ledger.requireCancellable(entry)
-                return id
+                if entry.status != .cancelled {
+                    try ledger.requireCancellable(entry)
+                    return id
+                }
+                cancelled.append(id)
             }
         }
-        return nil
+        return try unreplaced(among: cancelled)
+    }
+
+    /// A claim is replaced once, also if it was withdrawn first.
+    private func unreplaced(among cancelled: [Identifier]) throws -> Identifier? {
+        let overlay = state.overlay
+        guard var newest = cancelled.first, try ClaimsContract.reverses(overlay) else { return nil }
+        for id in cancelled where try overlay.claim(correcting: id) == nil { return id }
+        while let next = try overlay.claim(correcting: newest) { newest = next }
+        throw NodeError(
+            .conflict, "the claim to be corrected was already replaced by Claim/\(newest)",
+            hint: "correct that claim instead")
     }
 
     /// Whether two Claims name the same Patient, or two that were merged.
