@@ -1,16 +1,19 @@
 import FHIR
 package import FHIRPath
 import Localization
+import Synchronization
 
 /// Decimal numbers in forms, where a point or a comma may also group thousands.
 package enum DecimalText {
     /// Follows a number whose separator could be taken for thousands. The word is Spanish as well.
     private static let decimalNote = " (decimal)"
+    private static let notePattern = Mutex(/(?i) *\(?decimal\)?$/)
+    fileprivate static let digitsPattern = Mutex(/-?0*[0-9]{0,12}(?:[.,][0-9]{1,12})?/)
 
     /// Strips the "(decimal)" note. The note is ignored after a trailing zero: the decimal 1.000
     /// needs none, so it may be a thousand that was typed over a prefilled number.
     fileprivate static func withoutNote(_ typed: String) -> (digits: String, isDecimal: Bool) {
-        let digits = typed.replacing(/(?i) *\(?decimal\)?$/, with: "")
+        let digits = notePattern.withLock { typed.replacing($0, with: "") }
         return (digits, digits != typed && !digits.hasSuffix("0"))
     }
 
@@ -54,7 +57,7 @@ extension ExactDecimal {
         let (digits, isDecimal) = DecimalText.withoutNote(typed)
         let mark = digits.contains(",") ? TypedNumber.comma : TypedNumber.point
         // A field takes no comparator, exponent or groups of thousands.
-        guard digits.wholeMatch(of: /-?0*[0-9]{0,12}(?:[.,][0-9]{1,12})?/) != nil,
+        guard DecimalText.digitsPattern.withLock({ digits.wholeMatch(of: $0) != nil }),
             let number = TypedNumber(digits),
             isDecimal || mark == TypedNumber.point || !number.mayBeThousands,
             let text = number.decimal(usual: mark)

@@ -2,6 +2,7 @@ import CivilTime
 package import FHIR
 import FHIRPath
 import Localization
+import Synchronization
 
 /// How a medicine is to be taken: a dose with its route and frequency,
 /// directions in words, or both.
@@ -222,22 +223,24 @@ extension Dosage {
         "x": "for", "stat": "once",
     ]
 
+    // A literal in a function is compiled at each call, and the round reads every order's line.
+    private static let schedule = Mutex(
+        /(?i)\d|then|after(wards| that)|until|follow|reduc|creas|taper|day|week|luego|d[ií]a/)
+    private static let pattern = Mutex(
+        /([0-9.]+) ?([a-z]+?)s? (.+?)( as needed)?(?: (?:for )?([0-9]{1,3}) ?(d|days?|weeks?))?/)
+
     /// Reads "500 mg po tid for 7 days; with food". Unless each word before the semicolon is
     /// understood, the whole line stays as it was typed.
     package init(line: String) {
         directions = line
         let halves = line.split(separator: ";", maxSplits: 1)
         // If the remark continues a taper, do not parse the first step as the whole course.
-        let schedule =
-            /(?i)\d|then|after(wards| that)|until|follow|reduc|creas|taper|day|week|luego|d[ií]a/
-        guard !halves.dropFirst().contains(where: { $0.contains(schedule) }) else { return }
+        if halves.count > 1, Self.schedule.withLock({ halves[1].contains($0) }) { return }
         let words = (halves.first ?? "").lowercased().replacing(", ", with: " ").split(
             separator: " "
         )
         .map { Self.abbreviations[$0] ?? $0 }.joined(separator: " ")
-        let pattern =
-            /([0-9.]+) ?([a-z]+?)s? (.+?)( as needed)?(?: (?:for )?([0-9]{1,3}) ?(d|days?|weeks?))?/
-        guard let parts = words.wholeMatch(of: pattern),
+        guard let parts = Self.pattern.withLock({ words.wholeMatch(of: $0)?.output }),
             DecimalText.ambiguity(String(parts.1)) == nil
         else { return }
         let way = Self.routes.first { parts.3.hasPrefix($0.label + " ") }
