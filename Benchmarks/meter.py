@@ -19,8 +19,8 @@ from servers import FHIR_JSON, TOKEN_SECONDS, Cairn, run
 # A node is at rest once it has used less than this share of a core for this long.
 REST_SHARE, REST_SECONDS = 0.05, 0.05
 QUEUE_POLL_SECONDS = 0.2
-# The audit of so long a read keeps the node busy, which must not count for the next one.
-LONG_READ_SECONDS = 0.1
+# The node reviews the audit events of a long read after a pause, which must not count for the next read.
+LONG_READ_SECONDS, REVIEW_PAUSE_SECONDS = 0.4, 1.1
 WAIT_SECONDS_MAX = 600
 
 
@@ -88,6 +88,7 @@ class Meter:
         self.first_costs.setdefault(name, cost)
         self.costs[name] = Cost(*map(min, cost, self.costs.get(name, cost)))
         if not writes and not self.counts and cost.cpu_seconds > LONG_READ_SECONDS:
+            time.sleep(REVIEW_PAUSE_SECONDS)
             self.wait_for_rest()
 
     def take_costs(self) -> "Meter":
