@@ -97,7 +97,7 @@ final class CaseQuestions: Sendable {
                 entry.condition = one.value.condition.display ?? one.value.condition.code
                 entry.patient = try await name(of: patient, reader)
                 entry.result = one.value.lines
-            } else if try isOfficer || isDecider(reader.request.caller),
+            } else if isOfficer || isDecider(reader.request.caller),
                 try !doctors.contains(where: { try mayDecide(sources, $0) })
             {
                 if !isOfficer { entry.patient = try await name(of: patient, reader.forFinding()) }

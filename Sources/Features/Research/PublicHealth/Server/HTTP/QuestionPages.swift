@@ -32,7 +32,7 @@ extension PublicHealthHandler {
     func questionsPage() async throws -> Response {
         let skipped = try offset()
         let list = try await questions()
-        let isDoctor = node.caseQuestions.isDecider(caller)
+        let isDoctor = try node.caseQuestions.isDecider(caller)
         return await page(title: "Possible cases") { html in
             html.paragraph(list.words, style: "lead")
             for entry in list.questions { html.caseQuestion(entry, isDoctor: isDoctor) }
