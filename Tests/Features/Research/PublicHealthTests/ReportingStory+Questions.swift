@@ -1,6 +1,7 @@
 import Contracts
 import FHIR
 import Identity
+import LedgerCore
 @testable import NodeTestSupport
 @testable import PublicHealth
 import Testing
