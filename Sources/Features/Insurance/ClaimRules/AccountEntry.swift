@@ -33,7 +33,7 @@ package struct AccountEntry: Sendable {
     private(set) var refused: [BilledService] = []
     private(set) var grants: [Authorisations.Grant] = []
     private(set) var requested: Set<String> = []
-    private(set) var draws: [Draw] = []
+    private(set) var draws: [Authorisations.Use] = []
     private(set) var unnamedDraws: [Authorisations.UnnamedDraw] = []
 
     /// - Parameter id: the number by which claims name it, if it is an authorisation.
@@ -74,7 +74,7 @@ package struct AccountEntry: Sendable {
                 refused.append(BilledService(part))
             }
         }
-        draws += outcome.draws ?? []
+        draws += (outcome.draws ?? []).map { Authorisations.Use(draw: $0, line: line) }
         if outcome.draws == nil, let code = outcome.authorisation {
             unnamedDraws.append(
                 Authorisations.UnnamedDraw(
@@ -104,8 +104,11 @@ extension ClaimFacts {
                 deductible: min(sum.deductible + use.deductible, Money.minorMax),
                 paid: min(sum.paid + use.paid, Money.minorMax))
         }
+        for var use in entry.draws {
+            use.earlierGrants = grants.count
+            draws.append(use)
+        }
         grants += entry.grants
-        draws += entry.draws
         unnamedDraws += entry.unnamedDraws
     }
 }

@@ -42,7 +42,7 @@ package struct ClaimFacts: Sendable {
     var services: [String: [BilledService]] = [:]
     /// The policy's authorisations, oldest first, and what other claims have taken from them.
     package var grants: [Authorisations.Grant] = []
-    var draws: [Draw] = []
+    var draws: [Authorisations.Use] = []
     /// The codes for which a request for authorisation awaits an officer.
     var requested: Set<String> = []
     var unnamedDraws: [Authorisations.UnnamedDraw] = []

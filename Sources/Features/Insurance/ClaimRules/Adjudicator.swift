@@ -1,8 +1,8 @@
 import CairnKit
 
 extension InsurancePlan {
-    /// Applies the plan line by line, and to a daily line day by day. With a review, the result is
-    /// never pending.
+    /// Applies the plan day by day, in an order that does not depend on how the lines are listed or
+    /// split. With a review, the result is never pending.
     package func adjudicate(
         _ claim: ClaimContent, _ facts: ClaimFacts = ClaimFacts(), review: OfficerReview? = nil
     ) -> Adjudication {
@@ -13,6 +13,18 @@ extension InsurancePlan {
 
 /// One pass over a claim's lines, with what is left of deductible, limit and co-payment.
 private struct Adjudicator {
+    /// One of `ClaimLine.days`, with its part of the amounts that are given for more than a day.
+    private struct Unit {
+        let line: ClaimLine
+        let service: InsurancePlan.Service
+        let bar: AdjudicationReason?
+        let charge: Int64
+        let isInsured: Bool
+        /// What an officer allows.
+        var allowed: Int64?
+        var paidByOthers: Int64 = 0
+    }
+
     private let plan: InsurancePlan
     private let claim: ClaimContent
     private let facts: ClaimFacts
@@ -52,13 +64,14 @@ private struct Adjudicator {
     }
 
     mutating func run() -> Adjudication {
-        let charges = reconcileTotal()
         let indicators = FraudIndicators(plan: plan, claim: claim, facts: facts)
-        for (line, charge) in zip(claim.lines, charges) {
-            let outcomes = decide(line, charge: charge, indicators)
-            days += outcomes
-            result.lines.append(LineOutcome(line, days: outcomes))
+        let units = orderedUnits(indicators)
+        for unit in units {
+            let outcome = decide(unit, indicators)
+            days.append(outcome)
         }
+        let outcomes: [Int: [LineOutcome]] = Dictionary(grouping: days) { $0.sequence }
+        result.lines = claim.lines.map { LineOutcome($0, days: outcomes[$0.sequence] ?? []) }
         if claim.isRounded { result.claimReasons.append(.rounded) }
         if claim.isSecondary, claim.use == .claim, paidByOthers == nil {
             result.claimReasons.append(.primaryUnknown)
@@ -72,21 +85,35 @@ private struct Adjudicator {
         return result
     }
 
-    /// Decides each of a line's days as a line of its own.
-    private mutating func decide(
-        _ line: ClaimLine, charge: Int64, _ indicators: FraudIndicators
-    ) -> [LineOutcome] {
-        let service = plan.service(codes: line.codes, categories: line.categories)
-        let parts = line.days
-        var bars = [AdjudicationReason?]()
-        for part in parts { bars.append(bar(part)) }
-        let payable: [Int64] = zip(parts, bars).map { $1 == .duplicate ? 0 : $0.billed }
-        let isInsured = parts.map { claim.use == .preauthorization || indicators.isInsured($0) }
-        let insured: [Int64] = zip(payable, isInsured).map { $1 ? $0 : 0 }
+    /// The days of all lines, in the order in which they are decided.
+    private mutating func orderedUnits(_ indicators: FraudIndicators) -> [Unit] {
+        let parts: [ClaimLine] = claim.lines.flatMap(\.days).sorted { $0.precedes($1) }
+        let charges = reconcileTotal(billed: parts.map(\.billed))
+        var units = [Unit]()
+        for (part, charge) in zip(parts, charges) {
+            let reason = bar(part)
+            units.append(
+                Unit(
+                    line: part,
+                    service: plan.service(codes: part.codes, categories: part.categories),
+                    bar: reason, charge: charge,
+                    isInsured: claim.use == .preauthorization || indicators.isInsured(part)))
+        }
+        let places: [Int: [Int]] = Dictionary(grouping: parts.indices) { parts[$0].sequence }
+        for line in claim.lines {
+            spreadAmounts(of: line, over: &units, at: places[line.sequence] ?? [])
+        }
+        return units
+    }
+
+    /// Divides what an officer allows for a line, and what others paid for it, among its days.
+    private func spreadAmounts(of line: ClaimLine, over units: inout [Unit], at places: [Int]) {
+        let own: [Unit] = places.map { units[$0] }
+        let payable: [Int64] = own.map { $0.bar == .duplicate ? 0 : $0.line.billed }
+        let insured: [Int64] = zip(payable, own).map { $1.isInsured ? $0 : 0 }
         func spread(_ amount: Int64, over prices: [Int64]) -> [Int64] {
             Money.allocate(max(0, min(amount, prices.reduce(0, +))), by: prices)
         }
-        let charges = Money.allocate(charge, by: parts.map(\.billed))
         // An officer's amount reaches the other days only once the insured ones are paid in full.
         let set = officerAmount(line).map { amount -> [Int64] in
             let others: [Int64] = zip(payable, insured).map { $0 - $1 }
@@ -94,28 +121,33 @@ private struct Adjudicator {
             return zip(spread(amount, over: insured), rest).map { $0 + $1 }
         }
         let paid = spread(paidByOthers?[line.sequence] ?? 0, over: payable)
-        var outcomes = [LineOutcome]()
-        for (index, part) in parts.enumerated() {
-            var outcome = LineOutcome(
-                sequence: part.sequence, code: part.code, display: part.display, day: part.day,
-                billed: part.billed, writtenOff: part.billed)
-            if let reason = bars[index] {
-                outcome.reasons = [reason]
-            } else {
-                allow(
-                    &outcome, part, service, charge: charges[index], set: set?[index],
-                    isInsured: isInsured[index])
-            }
-            share(&outcome, service, year: part.year, paidByOthers: paid[index])
-            if outcome.isAccepted, claim.use == .claim {
-                outcome.reasons += doubts(about: part)
-                billed[part.code, default: []].append(BilledService(part))
-            }
-            draw(&outcome)
-            outcome.reasons += indicators.raised(by: part, service)
-            outcomes.append(outcome)
+        for (index, place) in places.enumerated() {
+            units[place].allowed = set?[index]
+            units[place].paidByOthers = paid[index]
         }
-        return outcomes
+    }
+
+    /// Decides a day as a line of its own.
+    private mutating func decide(_ unit: Unit, _ indicators: FraudIndicators) -> LineOutcome {
+        let part = unit.line
+        var outcome = LineOutcome(
+            sequence: part.sequence, code: part.code, display: part.display, day: part.day,
+            billed: part.billed, writtenOff: part.billed)
+        if let reason = unit.bar {
+            outcome.reasons = [reason]
+        } else {
+            allow(
+                &outcome, part, unit.service, charge: unit.charge, set: unit.allowed,
+                isInsured: unit.isInsured)
+        }
+        share(&outcome, unit.service, year: part.year, paidByOthers: unit.paidByOthers)
+        if outcome.isAccepted, claim.use == .claim {
+            outcome.reasons += doubts(about: part)
+            billed[part.code, default: []].append(BilledService(part))
+        }
+        draw(&outcome)
+        outcome.reasons += indicators.raised(by: part, unit.service)
+        return outcome
     }
 
     /// What the rules cannot judge about a payable line's days.
@@ -157,9 +189,8 @@ private struct Adjudicator {
         return isWhole ? .approved : .partial
     }
 
-    /// What each line may charge, given the claim's total.
-    private mutating func reconcileTotal() -> [Int64] {
-        let billed = claim.lines.map(\.billed)
+    /// What may be charged of each billed amount, given the claim's total.
+    private mutating func reconcileTotal(billed: [Int64]) -> [Int64] {
         guard let total = claim.total, total != claim.linesTotal else { return billed }
         let isAssigned = total == claim.billed
         let rule = isAssigned ? .lines : plan.totalRule

@@ -1,3 +1,5 @@
+import CairnKit
+
 /// What a line takes from one line of an authorisation.
 package struct Draw: Sendable, Equatable, Codable {
     /// The id of the request that was granted.
@@ -31,12 +33,25 @@ package struct Authorisations {
             return min(amount, Int64((Int128(whole.amount) * Int128(units) + all - 1) / all))
         }
 
+        fileprivate func endsBefore(_ other: Grant) -> Bool {
+            guard let lastDay else { return false }
+            return other.lastDay.map { lastDay < $0 } ?? true
+        }
+
         fileprivate var isLeft: Bool { thousandths > 0 && amount > 0 }
 
         fileprivate mutating func reduce(thousandths units: Int64, amount used: Int64) {
             thousandths = max(0, thousandths - units)
             amount = max(0, amount - used)
         }
+    }
+
+    /// A draw of another claim.
+    struct Use: Sendable {
+        let draw: Draw
+        let line: ClaimLine
+        /// How many of the policy's grants are older than that claim.
+        var earlierGrants = 0
     }
 
     /// A use that a release up to 0.8.0 recorded, which names only the authorised code.
@@ -50,7 +65,15 @@ package struct Authorisations {
 
     package init(_ facts: ClaimFacts) {
         grants = facts.grants
-        take(facts.draws)
+        take(facts.draws.map(\.draw))
+        // What was drawn on a corrected or cancelled authorisation counts against those after it.
+        for use in facts.draws where index(of: use.draw) == nil {
+            var line = use.line
+            line.quantity = ExactDecimal(use.draw.thousandths, places: 3)
+            let later: [String] = facts.grants.dropFirst(use.earlierGrants).map(\.id)
+            let moved = draws(for: line, allowed: use.draw.amount, named: later, inPart: true)
+            take(moved.filter { later.contains($0.authorisation) })
+        }
         for draw in facts.unnamedDraws {
             guard let index = grants.firstIndex(where: { $0.code == draw.code && $0.isLeft }) else {
                 continue
@@ -65,7 +88,7 @@ package struct Authorisations {
     func code(of draw: Draw) -> String? { index(of: draw).map { grants[$0].code } }
 
     /// As much of a line's units and allowed amount as is still authorised: by those that the claim
-    /// names for this service, else by the oldest.
+    /// names for this service, else by any. The one that ends first is used first, then the oldest.
     ///
     /// - Parameter inPart: whether an authorisation counts that has only some of the line's days.
     func draws(for line: ClaimLine, allowed: Int64, named: [String], inPart: Bool = false)
@@ -74,6 +97,7 @@ package struct Authorisations {
         let start = inPart ? line.lastDay : line.day
         let end = inPart ? line.day : line.lastDay
         let matching = grants.filter { grant in line.codes.contains { $0.code == grant.code } }
+            .sorted { $0.endsBefore($1) }
         let chosen = matching.filter { named.contains($0.id) }
         var units = max(1, line.thousandths)
         var rest = allowed

@@ -76,6 +76,16 @@ package struct ClaimLine: Sendable {
         }
     }
 
+    /// Whether it is decided before another of a claim's `days`: by day, service and amount.
+    func precedes(_ other: ClaimLine) -> Bool {
+        guard day == other.day else { return day < other.day }
+        guard code == other.code else { return code < other.code }
+        guard kind == other.kind else { return kind < other.kind }
+        guard billed == other.billed else { return billed < other.billed }
+        guard lastDay == other.lastDay else { return lastDay < other.lastDay }
+        return thousandths < other.thousandths
+    }
+
     /// The parts in which it was decided, and whether each was accepted. Releases up to 0.8.0
     /// decided every line whole.
     package func parts(in outcome: LineOutcome) -> [(line: ClaimLine, isAccepted: Bool)] {

@@ -75,17 +75,20 @@ struct AccountHistory: CustomStringConvertible {
         return line
     }
 
-    /// With a line for each day.
-    var splitIntoLines: AccountHistory {
+    /// With a line for each day, in any order.
+    func splitIntoLines(using random: inout SeededGenerator) -> AccountHistory {
         var history = self
-        history.claims = claims.map { $0.flatMap(\.eachDay) }
+        for (number, claim) in claims.enumerated() {
+            let lines: [Line] = AccountModel.eachDay(of: claim).map { $0.line }
+            history.claims[number] = lines.shuffled(using: &random)
+        }
         return history
     }
 
     /// With a claim for each day of each line.
     var splitIntoClaims: AccountHistory {
         var history = self
-        history.claims = splitIntoLines.claims.joined().map { [$0] }
+        history.claims = claims.flatMap { AccountModel.eachDay(of: $0) }.map { [$0.line] }
         return history
     }
 
@@ -161,14 +164,6 @@ extension AccountModel.Line {
         let quantity = units * days.count
         return AccountHistory.item(service, days, units: quantity, amount: quantity * unitPrice)
             + #","bodySite":{"coding":[{"code":"S\#(site)"}]}"#
-    }
-
-    fileprivate var eachDay: [AccountModel.Line] {
-        days.map { day in
-            var line = self
-            line.days = day...day
-            return line
-        }
     }
 }
 

@@ -88,41 +88,53 @@ struct AccountModel {
         prices = grants.map { $0.amount / $0.units }
     }
 
+    /// A line for each day, with the place of the line that bills it: by day, service and amount.
+    static func eachDay(of claim: [Line]) -> [(place: Int, line: Line)] {
+        var all: [(place: Int, line: Line)] = []
+        for (place, whole) in claim.enumerated() {
+            for day in whole.days {
+                var line = whole
+                line.days = day...day
+                all.append((place: place, line: line))
+            }
+        }
+        func rank(_ line: Line) -> (Int, String, Int, Int, Int) {
+            let amount = line.units * line.unitPrice
+            return (line.days.lowerBound, line.service.rawValue, line.site, amount, line.units)
+        }
+        return all.sorted { rank($0.line) < rank($1.line) }
+    }
+
     @discardableResult
     mutating func enter(_ claim: [Line]) -> Verdict {
-        var verdict = Verdict()
+        var verdict = Verdict(lines: claim.map { _ in Shares() })
         var copayLeft = terms.copay
         var seen: Set<String> = []
-        for line in claim {
-            var sum = Shares()
-            for day in line.days {
-                let volume = "\(line.service) \(day)"
-                let service = "\(volume) \(line.site)"
-                var shares = Shares(writtenOff: line.units * line.unitPrice)
-                var isAccepted = false
-                let isSuspect = !terms.covered.contains(day) || day > (terms.deathDay ?? day)
-                if seen.insert(service).inserted, !taken.contains(service) {
-                    if !isSuspect || line.service == .spa {
-                        (shares, isAccepted) = settle(line, on: day, copayLeft: &copayLeft)
-                    } else if line.service != .physio {
-                        verdict.mustWait = true
-                    }
+        for (place, line) in Self.eachDay(of: claim) {
+            let day = line.days.lowerBound
+            let volume = "\(line.service) \(day)"
+            let service = "\(volume) \(line.site)"
+            var shares = Shares(writtenOff: line.units * line.unitPrice)
+            var isAccepted = false
+            let isSuspect = !terms.covered.contains(day) || day > (terms.deathDay ?? day)
+            if seen.insert(service).inserted, !taken.contains(service) {
+                if !isSuspect || line.service == .spa {
+                    (shares, isAccepted) = settle(line, on: day, copayLeft: &copayLeft)
+                } else if line.service != .physio {
+                    verdict.mustWait = true
                 }
-                billedUnits[volume, default: 0] += line.units
-                if isSuspect || billedUnits[volume, default: 0] > Self.unitsMax {
-                    verdict.mayWait = true
-                }
-                if isAccepted {
-                    verdict.isDenied = false
-                    taken.insert(service)
-                    acceptedUnits[volume, default: 0] += line.units
-                    if acceptedUnits[volume, default: 0] > Self.unitsMax {
-                        verdict.mustWait = true
-                    }
-                }
-                sum.add(shares)
             }
-            verdict.lines.append(sum)
+            billedUnits[volume, default: 0] += line.units
+            if isSuspect || billedUnits[volume, default: 0] > Self.unitsMax {
+                verdict.mayWait = true
+            }
+            if isAccepted {
+                verdict.isDenied = false
+                taken.insert(service)
+                acceptedUnits[volume, default: 0] += line.units
+                if acceptedUnits[volume, default: 0] > Self.unitsMax { verdict.mustWait = true }
+            }
+            verdict.lines[place].add(shares)
         }
         return verdict
     }
@@ -160,11 +172,12 @@ struct AccountModel {
         return (shares, true)
     }
 
-    /// Takes a day's units from the oldest authorisations; gives the amount that they allow.
+    /// Takes a day's units from the authorisations that end first; gives what they allow.
     private func draw(_ line: Line, on day: Int, from grants: inout [Grant]) -> Int {
         var wanted = line.units
         var allowed = 0
-        for index in grants.indices {
+        let ends: [Int] = grants.map { $0.days?.upperBound ?? Int.max }
+        for index in ends.indices.sorted(by: { ends[$0] < ends[$1] }) {
             let grant = grants[index]
             guard grant.amount > 0, grant.days?.contains(day) != false else { continue }
             let units = min(wanted, grant.units)

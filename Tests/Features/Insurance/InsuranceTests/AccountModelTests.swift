@@ -10,13 +10,13 @@ import Testing
 @Suite(.features) struct AccountModelTests {
     private typealias Shares = AccountModel.Shares
 
-    @Test func theRulesAgreeWithTheModelHoweverLinesAreSplit() async throws {
+    @Test func theRulesAgreeWithTheModelHoweverLinesAreSplitAndListed() async throws {
         for await seeded in Soak.cases(usual: 200, long: 50_000, pinned: 1) {
             var random = seeded.random
             let history = AccountHistory(isOrderFree: false, using: &random)
             let story = "\(seeded)\n\(history)"
             let whole = try adjudicate(history, seeded)
-            let byLine = try adjudicate(history.splitIntoLines, seeded)
+            let byLine = try adjudicate(history.splitIntoLines(using: &random), seeded)
             try #require(byLine == whole, "\(story)")
             guard history.terms.copay == 0 else { continue }
             let byClaim = try adjudicate(history.splitIntoClaims, seeded)

@@ -94,6 +94,38 @@ import Testing
         #expect(granted.lines[0].draws?.map(\.thousandths) == [2_000])
     }
 
+    private func request(_ dates: String, units: Int, price: Int) throws -> ClaimContent {
+        try claim(
+            dates, units: units, price: price, code: "physio", more: #","use":"preauthorization""#)
+    }
+
+    @Test func theAuthorisationThatEndsFirstIsUsedFirst() throws {
+        let month = try request(june(1, 30), units: 2, price: 100)
+        let twoDays = try request(june(1, 2), units: 2, price: 180)
+        let visits = try claim(june(1, 6), units: 6, price: 600, code: "physio")
+        #expect(plan.adjudicate(visits, after(month, twoDays)).benefit == 28_000)
+        #expect(plan.adjudicate(visits, after(twoDays, month)).benefit == 28_000)
+    }
+
+    @Test func whatWasDrawnCountsAgainstACorrectedAuthorisation() throws {
+        let three = try request(june(1, 30), units: 3, price: 240)
+        let five = try request(june(1, 30), units: 5, price: 400)
+        let paid = try claim(june(1, 3), units: 3, price: 240, code: "physio")
+        let granted = plan.adjudicate(five, covered, review: OfficerReview())
+        let correction = AccountEntry(id: "correction", five, granted)
+        var facts = covered
+        facts.add(AccountEntry(id: "paid", paid, plan.adjudicate(paid, after(three))))
+        facts.add(correction)
+        let more = try claim(june(10, 14), units: 5, price: 400, code: "physio")
+        let result = plan.adjudicate(more, facts)
+        #expect(result.benefit == 16_000)
+
+        facts = covered
+        facts.add(correction)
+        facts.add(AccountEntry(id: "more", more, result))
+        #expect(plan.adjudicate(paid, facts).benefit == 24_000)
+    }
+
     @Test func daysAreBilledOnce() throws {
         let daily = after(try claim(june(1, 10), units: 10))
         #expect(plan.adjudicate(try claim(june(2, 10), units: 9), daily).status == .denied)
