@@ -96,6 +96,9 @@ import Testing
         let number = #""valueQuantity":{"value":0.12,"unit":"index"}"#
         let abnormal = #","interpretation":[{"coding":[{"code":"A"}]}]"#
         let parent = #","derivedFrom":[{"type":"Observation","display":"Salmonella enterica"}]"#
+        let cycles = #""valueQuantity":{"value":18,"unit":"Ct"},"referenceRange":[{"text":"<38"}]"#
+        let report = #""resourceType":"DiagnosticReport","#
+        let denied = #""conclusion":"Not detected","conclusionCode":[\#(concept("27268008^^SCT"))]"#
         let cases: [(test: String, stated: String, sign: ResultSign?)] = [
             ("X^Exposure to^L", text("Neisseria meningitidis"), .unclear),
             ("X^Previous culture^L", text("Salmonella isolated"), .unclear),
@@ -106,6 +109,17 @@ import Testing
             ("94500-6^^LN", text("Negative") + note("This does not rule out COVID-19."), nil),
             ("94500-6^^LN", text("Pending") + #","status":"registered""#, nil),
             ("13950-1^^LN", number + #","referenceRange":[{"text":"<0.80"}]"#, nil),
+            ("625-4^^LN", text("No growth") + note("Day 3: Salmonella Enteritidis"), .unclear),
+            ("625-4^^LN", text("No growth") + note("Culture includes Salmonella."), nil),
+            ("94500-6^^LN", text("Not detected") + note("Repeat run is POSITIVE"), .unclear),
+            ("94500-6^^LN", text("Detected") + note("False positive, disregard"), .unclear),
+            ("X^Pertussis IgG^L", number + note("Suggests recent pertussis"), .unclear),
+            ("94500-6^^LN", cycles, .unclear),
+            ("625-4^^LN", report + denied, .unclear),
+            ("625-4^^LN", report + #""text":{"div":"<div>Salmonella Typhi</div>"}"#, .unclear),
+            ("625-4^^LN", report + #""presentedForm":[{"title":"Report"}]"#, .unclear),
+            ("X^MPXV DNA^L", text("Detected"), .unclear),
+            ("X^Stain^L", text("Acid-fast bacilli seen 3+"), .unclear),
             ("X^Rubella screen^L", text("Immune"), nil),
             ("X^COVID-19 vaccinated^L", text("Yes"), nil),
         ]
@@ -114,6 +128,10 @@ import Testing
             let signs = judge.verdicts(of: result).map(\.sign)
             #expect(signs.first { $0 != .negative } == sign, "\(test) \(stated)")
         }
+        let isolate = try read(#"{"code":{"text":"Organism"},"valueString":"Salmonella"}"#)
+        let zero = try read(#"{"code":{"text":"Colony count"},"valueQuantity":{"value":0}}"#)
+        let found = try #require(judge.verdicts(of: isolate).first)
+        #expect(judge.contradicts(zero, found, of: isolate))
         let titre = try read(
             #"{"valueRatio":{"numerator":{"value":1},"denominator":{"value":160}}}"#)
         #expect(ResultJudge.summary(of: titre) == ["Result: 1:160"])

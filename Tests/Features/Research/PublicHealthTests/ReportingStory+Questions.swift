@@ -75,5 +75,12 @@ extension ReportingStory {
         try await privacy.setPolicy()
         try await result("isolate", "625-4", equivocal, status: "entered-in-error")
         try await doctor.wait(queue, for: #""total":0"#)
+
+        // Collected long ago, and issued since.
+        let times = #","effectiveDateTime":"2001-02-03","issued":"2100-01-01T00:00:00Z""#
+        try await result("old", "48508-6", equivocal + times)
+        try await doctor.wait(queue, for: #""total":1"#)
+        try await result("old", "48508-6", equivocal, status: "entered-in-error")
+        try await doctor.wait(queue, for: #""total":0"#)
     }
 }

@@ -19,23 +19,28 @@ struct Pathogen: Sendable {
         .init("Cholera", "75953000", "vibrio cholerae,v cholerae", "cholera"),
         .init(
             "COVID-19", "840533007", "sars cov 2,sars cov2,sars coronavirus 2",
-            "covid 19,covid,covid19", tests: "94309-2"),
-        .init("Diphtheria", "", "corynebacterium diphtheriae,c diphtheriae", "diphtheria"),
+            "covid 19,covid,covid19,2019 ncov,ncov", tests: "94309-2"),
+        .init(
+            "Diphtheria", "", "corynebacterium diphtheriae,c diphtheriae",
+            "diphtheria,corynebacterium ulcerans,c ulcerans"),
         .init("Hepatitis A", "", "hepatitis a virus", "hepatitis a,hav"),
         .init("Legionellosis", "80897008 103470005", "legionella,legionellen", "l pneumophila"),
-        .init("Malaria", "", "plasmodium,plasmodien,p falciparum,p vivax", "malaria"),
+        .init(
+            "Malaria", "", "plasmodium,plasmodien,p falciparum,p vivax",
+            "malaria,p knowlesi,p ovale,p malariae,hrp2,hrp 2,pfhrp2"),
         .init("Measles", "", "measles virus,masernvirus", "measles,masern,rubeola"),
         .init(
             "Meningococcal disease", "17872004", "neisseria meningitidis,n meningitidis",
             "meningococcus,meningococci,meningococcal,meningokokken"),
-        .init("Mpox", "", "monkeypox virus,mpox virus", "mpox,monkeypox"),
+        .init("Mpox", "", "monkeypox virus,mpox virus", "mpox,monkeypox,mpxv"),
         .init("Mumps", "", "mumps virus,mumpsvirus", "mumps"),
         .init("Pertussis", "5247005", "bordetella pertussis,b pertussis", "pertussis"),
         .init("Poliomyelitis", "", "poliovirus", "polio,poliomyelitis"),
         .init("Rubella", "", "rubella virus,rotelnvirus", "rubella,roteln"),
         .init(
             "Tuberculosis", "113861009", "mycobacterium tuberculosis,m tuberculosis",
-            "tuberculosis,tuberkulose,mtb,mycobacterium bovis,m bovis", culture: "543-9"),
+            "tuberculosis,tuberkulose,mtb,mycobacterium bovis,m bovis,acid fast bacilli,afb",
+            culture: "543-9"),
         .init(
             "Typhoid or paratyphoid fever", "5595000",
             "salmonella typhi,salmonella paratyphi,salmonella enterica serovar typhi,s typhi",

@@ -19,6 +19,7 @@ struct ResultJudge: Sendable {
     private let list: CodeList
     private let pathogens: [(pathogen: Pathogen, entry: CodeList.Code)]
 
+    static let textParameters = ["_content", "_text"]
     /// In a test's name: it shows immunity, not illness.
     private static let immunity: Set<String> = ResultWords.phrases(
         "igg,total,immunity,vaccine,vaccinated,vaccination,impfung,antitoxin")
@@ -62,7 +63,7 @@ struct ResultJudge: Sendable {
             case .token(let system?, let code):
                 return listed([CodeList.Code(system: system, code: code)]) != nil
                     || pathogens.contains { $0.pathogen.culture == code }
-            case .text(let text) where entry.parameter == "_content":
+            case .text(let text) where Self.textParameters.contains(entry.parameter):
                 return !named(in: ResultWords.words(text)).isEmpty
             default: return false
             }
@@ -97,9 +98,16 @@ struct ResultJudge: Sendable {
             return own.sign == .negative
         }
         let name = Self.name(of: sibling)
+        let count = (sibling["valueQuantity"]?["value"] ?? sibling["valueInteger"])?.scalarText
+        if Double(count ?? "") == 0, !name.isDisjoint(with: ["count", "keimzahl"]) { return true }
         let isSame = name == Self.name(of: result) && sibling["code"]?.code == result["code"]?.code
         return Self.sign(of: sibling) == .negative
             && (isSame || name.isSubset(of: Self.general) && !name.isEmpty)
+    }
+
+    /// Whether a panel or a report takes back what its members found.
+    static func retracts(_ panel: JSONView) -> Bool {
+        panel.isVoid || sign(of: panel) == .negative || ResultRemarks(panel).retracts
     }
 
     /// One for each disease, without those that a member reports by itself.
@@ -132,6 +140,8 @@ struct ResultJudge: Sendable {
             if sign != .positive { test.sign = sign }
             own.append(test)
         }
+        let remarks = ResultRemarks(result)
+        own = own.map { remarks.opposes($0.sign) ? Verdict($0.condition, .unclear) : $0 }
         let positive = (own + ofParts).filter { $0.sign == .positive }.map(\.disease)
         own += suspicions(in: result, isNamed: !own.isEmpty).filter {
             !positive.contains($0.disease)
@@ -168,6 +178,7 @@ struct ResultJudge: Sendable {
             inEnglish { reading.value(of: result) } ?? result["valueCodeableConcept"]?.concept,
             reading.parentResult, result["conclusion"]?.filled,
             result["presentedForm"] == nil ? nil : "see the attachment in the chart",
+            result.isVoid ? "withdrawn" : nil,
         ]
         let parts: [String] =
             stated.compactMap(\.self) + concepts.compactMap(\.concept) + ranges + notes(of: result)
@@ -244,16 +255,22 @@ struct ResultJudge: Sendable {
         sentences(of: result).contains(where: \.isAffirmation)
     }
 
-    /// What may be a case whatever its value says: a finding in a note, an organism that has no
-    /// record of its own, or an abnormal culture that is not understood.
+    /// What may be a case whatever its value says: a name in a note, an organism that has no
+    /// record of its own, or a culture that is not understood.
     private func suspicions(in result: JSONView, isNamed: Bool) -> [Verdict] {
-        let notes = Self.isAside(result) ? [] : Self.notes(of: result)
-        var texts = notes.flatMap(ResultSentence.all).filter(\.mayAffirm).map(\.words)
+        let remarks = ResultRemarks(result)
+        let title = ResultWords.texts(result["code"]).flatMap(ResultWords.words)
+        let isAside = Self.isAside(result)
+        let isRelevant = !named(in: title).isEmpty || !isAside && isFinding(result)
+        var texts = remarks.claims.filter { isRelevant || !isAside && $0.mayAffirm }.map(\.words)
         if result.parentResult?["reference"] == nil, Self.sign(of: result) != .negative {
             texts.append(ResultWords.words(Reading(resource: result).parentResult ?? ""))
         }
         var entries = texts.flatMap(named(in:)).map(\.entry)
-        if !isNamed, Self.isAbnormal(result), !Self.namesOrganism(result) {
+        let sign = Self.sign(of: result)
+        let isAttached = result["presentedForm"] != nil && result["result"] == nil && sign == nil
+        let isOpen = isAttached || sign == .negative && remarks.opposes(.negative)
+        if !isNamed, isOpen || Self.isAbnormal(result), !Self.namesOrganism(result) {
             let codes = [CodeList.Code](concept: result["code"]).map(\.code)
             entries += pathogens.filter { codes.contains($0.pathogen.culture ?? "") }.map(\.entry)
         }
@@ -341,6 +358,6 @@ struct ResultJudge: Sendable {
     }
 
     private static func notes(of result: JSONView) -> [String] {
-        result.items("note").compactMap { $0["text"]?.filled }
+        ResultRemarks(result).notes
     }
 }

@@ -64,4 +64,6 @@ struct ResultSentence {
 
     /// Whether it has a word such as "isolated", and no negation.
     var hasFinding: Bool { shape.contains("F") && !shape.contains("X") }
+
+    var hasNegative: Bool { isDenial || shape.contains("XF") }
 }

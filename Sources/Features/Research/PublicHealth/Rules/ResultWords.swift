@@ -30,6 +30,13 @@ enum ResultWords {
         "no,not,non,kein,keine,nicht,negative,negativ,absent,equivocal,indeterminate,inconclusive,"
             + "suspected,possible,presumptive,verdacht,fraglich")
 
+    /// In a test's name or unit, or as its code: a low number may be a strong positive.
+    private static let nucleic = phrases(
+        "ct,cq,cycle,cycles,copies,rna,dna,pcr,naa,naat,gene,"
+            + "94500-6,94531-1,94309-2,48508-6,43913-3")
+    /// In a test's name or unit: an index, a titre or a concentration.
+    private static let amounts = phrases("index,coi,co,ratio,titer,titre,igm,igg,ab,l,dl,ml")
+
     private static let pending = phrases("pending,in progress,to follow,folgt")
 
     static func words(_ text: String) -> [String] {
@@ -79,8 +86,13 @@ enum ResultWords {
         return ResultSign.agreed(signs)
     }
 
-    /// Whether a quantity is within its only range. One with words may describe a positive result.
+    /// Whether an amount is within its only range. One with words may describe a positive result.
     static func isInRange(_ result: JSONView) -> Bool {
+        let units = ["unit", "code"].compactMap { result["valueQuantity"]?[$0]?.string }
+        let name = (texts(result["code"]) + units).flatMap(words)
+        guard !amounts.isDisjoint(with: name), nucleic.isDisjoint(with: name),
+            result["code"]?.hasCode(nucleic) != true
+        else { return false }
         let ranges = result.items("referenceRange")
         let text = ranges.first?["text"]?.string?.filter { $0 != " " } ?? ""
         guard ranges.count == 1, ranges[0]["type"] == nil, !text.contains(where: \.isLetter),

@@ -37,10 +37,14 @@ struct CaseFinder: Sendable {
     /// entries of every result that was written since a moment.
     func mentions(writtenSinceMs ms: Int64) throws -> [Identifier] {
         guard let judge else { return [] }
-        let clause = IndexClause.text(parameter: "_content", anyOf: judge.searchWords)
         let fromMs = max(ms, sinceMs, nowMs - Self.searchedMs)
-        return try ["Observation", "DiagnosticReport"].flatMap { type in
-            try CaseRecords(records).ownRecords(type, clause, writtenSinceMs: fromMs)
+        let places = [
+            ("Observation", "_content"), ("DiagnosticReport", "_content"),
+            ("DiagnosticReport", "_text"),
+        ]
+        return try places.flatMap { type, parameter -> [FoundRecord] in
+            let clause = IndexClause.text(parameter: parameter, anyOf: judge.searchWords)
+            return try CaseRecords(records).ownRecords(type, clause, writtenSinceMs: fromMs)
         }.map(\.row.record)
     }
 
@@ -93,8 +97,8 @@ struct CaseFinder: Sendable {
         // No version of a report may be about another patient than the one it is filed under.
         if let former = known?.patient, former != "\(row.record)" { return retracting("moved") }
         if let reason = ClinicalState.voidCode(of: resource) { return retracting(reason) }
-        if known == nil, asked.isEmpty, isHistory(resource) { return nil }
-        let members = try await members(of: found)
+        if known == nil, asked.isEmpty, try await isHistory((found, resource)) { return nil }
+        let members = try await opened(memberRecords(of: found))
         let parts = members.map(\.json)
         let isCurrent = found.row.lastUpdatedMs >= sinceMs
         var current = isCurrent ? judge?.verdicts(ofRecord: resource, members: parts) ?? [] : []
@@ -166,18 +170,29 @@ struct CaseFinder: Sendable {
             .filter { old in !current.contains { $0.disease == old.disease } }
     }
 
-    private func isHistory(_ resource: JSONView) -> Bool {
-        CaseReport.isHistory(resource, beforeMs: sinceMs - Self.historyMs, nowMs: nowMs)
+    /// A culture may take weeks, and HL7 says only of its report when it was issued.
+    private func isHistory(_ result: Opened) async throws -> Bool {
+        let ms = sinceMs - Self.historyMs
+        guard CaseReport.isHistory(result.json, beforeMs: ms, nowMs: nowMs) else { return false }
+        let reports = try await opened(panels(of: result.found))
+        let issued: [String] = ([result] + reports).compactMap { $0.json["issued"]?.string }
+        return issued.compactMap { FHIRTime.range($0)?.highMs }.allSatisfy { $0 < ms }
     }
 
-    /// The other results of its panels that deny what a result found, which becomes unclear.
+    /// Its panels and their other results that deny what a result found, which becomes unclear.
     private func contradictions(of verdicts: inout [ResultJudge.Verdict], in result: Opened)
         async throws -> [Opened]
     {
         guard let judge, verdicts.contains(where: { $0.sign == .positive }) else { return [] }
         var all: [Opened] = []
-        for panel in try panels(of: result.found) {
-            for sibling in try await members(of: panel) {
+        for panel in try await opened(panels(of: result.found)) {
+            if ResultJudge.retracts(panel.json) {
+                verdicts = verdicts.map {
+                    $0.sign == .positive ? ResultJudge.Verdict($0.condition, .unclear) : $0
+                }
+                all.append(panel)
+            }
+            for sibling in try await opened(memberRecords(of: panel.found)) {
                 for index in verdicts.indices
                 where judge.contradicts(sibling.json, verdicts[index], of: result.json) {
                     verdicts[index].sign = .unclear
@@ -195,7 +210,9 @@ struct CaseFinder: Sendable {
                 try $0.resources(
                     naming: member.row.fhirID, type: "Observation", parameter: parameter)
             }
-        }.compactMap { try records.index.found(record: $0.record) }
+        }.compactMap { try records.index.found(record: $0.record) }.filter {
+            !$0.row.deleted && $0.data.share == nil && $0.data.subject == member.data.subject
+        }
     }
 
     /// This member's Observations of the same patient that a panel or a report consists of.
@@ -209,9 +226,9 @@ struct CaseFinder: Sendable {
         }
     }
 
-    private func members(of panel: FoundRecord) async throws -> [Opened] {
+    private func opened(_ results: [FoundRecord]) async throws -> [Opened] {
         var all: [Opened] = []
-        for found in try memberRecords(of: panel) {
+        for found in results {
             if let json = try await CaseRecords(records).resource(found.row) {
                 all.append((found, json))
             }

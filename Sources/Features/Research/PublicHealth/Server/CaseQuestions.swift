@@ -116,7 +116,7 @@ final class CaseQuestions: Sendable {
         try reader.requireNotSuspended(person)
         let missing = NodeError(
             .notFound, "there is no such question; its result may have changed",
-            hint: "see cairn public-health questions")
+            hint: "see cairn public-health questions; you may need to open the chart first")
         guard let record = Identifier(hex: id), try store.contains(record),
             let found = try access.records.index.found(record: record),
             let question = try await store.open([found]).first?.value
