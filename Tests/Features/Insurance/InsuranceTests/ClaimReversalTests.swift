@@ -153,6 +153,9 @@ import Testing
         for id in ["unknown", wrong.id] {
             #expect(try await stage.clerk.status("/fhir/Claim/$submit", correction(of: id)) == 422)
         }
+        let unqualified = correction(of: wrong.id).replacing(
+            #","relationship":{"coding":[{"code":"prior"}]}"#, with: "")
+        #expect(try await stage.clerk.status("/fhir/Claim/$submit", unqualified) == 422)
         let stored = try await stage.hospital.administrator.get("/fhir/Patient/41").json
         let link = JSONObject([
             "type": "replaced-by", "other": JSONObject.reference("Patient/kept"),

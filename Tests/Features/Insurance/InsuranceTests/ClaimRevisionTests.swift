@@ -24,6 +24,8 @@ import Testing
             try await decideTwice(stage)
             try await billADisputedServiceAgain(stage)
             try await billAStayToBothInsurers(stage)
+            try await resubmitWhatAnOfficerRefused(stage)
+            try await billUnderASecondPolicy(stage)
         }
     }
 
@@ -95,11 +97,38 @@ import Testing
         #expect(raised.items("lines").map { $0.at("benefit") } == ["0.00", "64.00"])
     }
 
+    private func resubmitWhatAnOfficerRefused(_ stage: Stage) async throws {
+        for (code, decision) in [("H", #"{"approve":false}"#), ("I", #"{"lines":{"1":10}}"#)] {
+            let line = Stage.line(code, "50", on: "2025-04-01")
+            let claim = try await stage.submit(Stage.claim(line, visit: nil))
+            try await stage.officer.step(claim.path + "/decision", decision)
+            try await stage.network.agree()
+            let related = #","related":[{"claim":{"reference":"Claim/\#(claim.id)"}}]"#
+            let again = try await stage.submit(Stage.claim(line, more: code == "I" ? related : ""))
+            #expect(again.codes.first == "pending" && again.codes.contains("overlap"))
+        }
+    }
+
+    private func billUnderASecondPolicy(_ stage: Stage) async throws {
+        let line = Stage.line("J", "10", on: "2025-04-02")
+        #expect(try await stage.submit(Stage.claim(line)).codes.first == "approved")
+        try await stage.insure(plan: "standard")
+        let other = stage.network[2]
+        let identifier = #","identifier":[\#(Stage.nationalID.dropFirst())]"#
+        try await other.put("Patient", "9", identifier + Stage.demographics)
+        try await other.put("Encounter", "visit", Stage.visit(of: "9"))
+        let again = try await other.administrator.submit(Stage.claim(line, patient: "9"))
+        #expect(again.codes.first == "pending" && again.codes.contains("overlap"))
+    }
+
     private func billADisputedServiceAgain(_ stage: Stage) async throws {
         let body = Stage.claim(Stage.line("G", "10"))
         let claim = try await stage.submit(body)
         try await stage.patient.step(claim.path + "/dispute")
         #expect(try await stage.clerk.status(claim.path + "/cancellation") == 409)
+        let deletion = try await stage.hospital.administrator.send(
+            "DELETE", "/fhir/Claim/\(claim.id)")
+        #expect(deletion.status == 409)
         try await stage.officer.step(claim.path + "/decision", #"{"approve":false}"#)
         #expect(try await stage.submit(body).codes.contains("duplicate"))
     }

@@ -24,6 +24,8 @@ struct Account: Sendable {
         var paid: Int64 = 0
         var benefit: Int64 = 0
         var isCancelled = false
+        /// The identities of the services that an officer cut or denied.
+        var overruled: Set<String> = []
     }
 
     let name: String
@@ -62,8 +64,23 @@ struct Account: Sendable {
             part.entry = AccountEntry(id: "\(id)", content, outcome.adjudication)
             part.paid = outcome.events.paid
             part.benefit = outcome.adjudication.benefit
+            for (line, result) in zip(content.lines, outcome.adjudication.lines)
+            where content.use == .claim {
+                let isLess = result.allowed < result.billed || result.writtenOff > 0
+                let isCut = isLess && result.reasons.contains(.officer)
+                if isCut || file.review?.isDenial == true {
+                    part.overruled.formUnion(line.identities)
+                }
+            }
         }
         claims[id] = part
+    }
+
+    /// What only an officer may grant again, even if the claim that she decided was withdrawn.
+    var overruled: Set<String> {
+        var all = Set<String>()
+        for id in order { all.formUnion(claims[id]?.overruled ?? Set<String>()) }
+        return all
     }
 
     /// Adds all claims except `id` to `facts`.

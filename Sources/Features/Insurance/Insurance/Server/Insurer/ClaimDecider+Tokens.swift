@@ -50,6 +50,24 @@ extension ClaimDecider {
         return tokens
     }
 
+    /// The identities of a primary claim that are reserved on the patient's other policies.
+    func claimed(_ content: ClaimContent, of insured: Insured, besides own: Identifier)
+        async throws -> Set<String>
+    {
+        guard content.use == .claim, !content.isSecondary else { return [] }
+        let key = try store.key
+        let policies = try await insurance.policyRegister.signedPolicies(of: insured)
+        var found = Set<String>()
+        for policy in policies where policy.id != own {
+            let account = Account(name: "\(policy.id)")
+            for identity in content.lines.flatMap(\.identities) {
+                let holder = try state.overlay.claim(holding: account.token(of: identity, key))
+                if holder != nil { found.insert(identity) }
+            }
+        }
+        return found
+    }
+
     /// Those of a provider's two tokens that a claim takes; `nil` if another has the one it needs.
     ///
     /// A secondary claim also takes the primary token if that is free, so that nobody pays the

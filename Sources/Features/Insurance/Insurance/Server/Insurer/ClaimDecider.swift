@@ -146,6 +146,10 @@ struct ClaimDecider: InsurancePart {
                 id, content, file.submission)
         }
         facts.citedRecords = cited
+        if review == nil, let policy {
+            facts.spanned = try await claimed(
+                content, of: file.submission.insured, besides: policy.id)
+        }
         let provider = try await ledger.entry(id).member
         var carried: (from: Identifier, amount: Int64)?
         if earlier == nil {
@@ -235,6 +239,7 @@ struct ClaimDecider: InsurancePart {
         }
         var facts = draft.facts
         account.inform(&facts, besides: id, replaced: draft.carried?.from)
+        if draft.review == nil { facts.spanned.formUnion(account.overruled) }
         let tokens = try freeTokens(draft, on: account, noting: &facts)
         var result = draft.plan.adjudicate(draft.content, facts, review: draft.review)
         if try !ClaimsContract.reverses(state.overlay) {

@@ -195,7 +195,8 @@ struct ClaimSubmitter: InsurancePart {
                 else { continue }
                 guard try isSamePatient(earlier, claim) else {
                     guard entry.status != .cancelled,
-                        related.codes("relationship").contains("prior")
+                        related.reference("claim")?.literal != nil
+                            || related.codes("relationship").contains("prior")
                     else { continue }
                     throw NodeError(
                         .unprocessable, "the claim to be corrected is for another patient",
