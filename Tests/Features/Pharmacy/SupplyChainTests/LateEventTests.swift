@@ -26,6 +26,7 @@ import Testing
             try await shippingExpiredPacksAsksFirst(maker)
             try await onlyAnInspectionReleasesAndNoWriteOff(maker)
             try await anUnfitDispenseCountsInBothOrders(maker, pharmacist, network)
+            try await waitingEventsPrecedeAReturn(maker, pharmacist, network)
         }
     }
 
@@ -41,7 +42,8 @@ import Testing
             let packs = ["O1", "O2"]
             let theft = event("inspecting", 2, list(["O1"]) + #","disposition":"stolen""#)
             let wrong = event("destroying", 1, list(["O2"]))
-            try await capture([commissioning(packs), wrong], as: maker)
+            let packed = packing([epc("O1")], into: box(1), 1)
+            try await capture([commissioning(packs), wrong, packed], as: maker)
             for early in [theft, declaration(of: wrong)] {
                 let job = try await maker.post("/epcis/capture", json: early)
                 #expect(job.shows(#""success":false"#, "cairn network activate"))
@@ -52,6 +54,12 @@ import Testing
             for reply in [job, try await maker.get("/api/v1/packs/events")] {
                 #expect(reply.shows("whatever it did before version 3"))
             }
+            #expect(try await maker.get("/api/v1/packs/events").shows("with a new eventID"))
+            let report = #"{"sensorReport":[{"type":"Temperature","uom":"CEL","value":15}]}"#
+            let reading = event(
+                "sensor_reporting", 3, #""epcList":["\#(box(1))"],"sensorElementList":[\#(report)]"#
+            )
+            #expect(try await capture([reading], as: maker).shows("hold them by hand"))
             let journey = "/api/v1/packs/journey?code="
             #expect(try await maker.get(journey + epc("O1")).shows(#""condition":"stolen""#))
             #expect(try await maker.get(journey + epc("O2")).shows("destroying"))
@@ -145,15 +153,16 @@ import Testing
     }
 
     private func onlyAnInspectionReleasesAndNoWriteOff(_ maker: TestPerson) async throws {
-        let packs = ["non_sellable_other", "disposed", "expired"]
+        let packs = ["non_sellable_other", "disposed", "expired", "recalled"]
         let holds = packs.map { event("holding", 1, list([$0]) + #","disposition":"\#($0)""#) }
         let fit = list(packs) + #","disposition":"active""#
         let job = try await capture(
             [commissioning(packs)] + holds + [event("cycle_counting", 2, fit)], as: maker)
-        #expect(job.shows("the hold stays"))
+        #expect(job.shows("the hold stays", "it recalls no lot"))
         #expect(try await verdicts([packs[0]], maker) == ["quarantined"])
         try await capture([event("inspecting", 3, fit)], as: maker)
-        #expect(try await verdicts(packs, maker) == ["genuine", "quarantined", "quarantined"])
+        let held = "quarantined"
+        #expect(try await verdicts(packs, maker) == ["genuine", held, held, held])
         let release = #"{"code":"\#(epc(packs[1]))"}"#
         #expect(try await maker.post("/api/v1/packs/release", json: release).shows("correction"))
         try await capture([declaration(of: holds[1])], as: maker)
@@ -176,12 +185,41 @@ import Testing
         let fault = "(cold chain broken): (01)\(PackLedger.gtin)(21)D1"
         #expect(try await capture([shipping], as: maker).shows("shipped 2 units", fault))
         try await network.agree()
-        let sale = [event("receiving", 4, list(packs)), event("dispensing", 6, list(packs))]
+        let receipt = [event("receiving", 4, list(packs))]
+        #expect(try await capture(receipt, as: pharmacist).shows("received 2 units", fault))
+        let sale = [event("dispensing", 6, list(packs))]
         #expect(try await capture(sale, as: pharmacist).shows("dispensed 2 units", fault))
         try await network.agree()
         try await capture([warm("D2")], as: maker)
         try await pharmacist.wait("/api/v1/inbox", for: "dispensed-pack-unfit", "(21)D1", "(21)D2")
         #expect(try await verdicts(packs, maker) == ["already-dispensed", "already-dispensed"])
+    }
+
+    private func waitingEventsPrecedeAReturn(
+        _ maker: TestPerson, _ pharmacist: TestPerson, _ network: TestNetwork
+    ) async throws {
+        let whole = #""epcList":["\#(box(4))"]"#
+        try await capture(
+            [
+                commissioning(["W1", "W2", "W3"]),
+                packing([epc("W1"), epc("W2")], into: box(4), 1),
+                event("receiving", 8, whole),
+            ], as: maker)
+        try await network.agree()
+        try await capture(
+            [
+                event("receiving", 3, whole),
+                packing([epc("W1")], into: box(4), 4, action: "DELETE"),
+                event("dispensing", 5, list(["W1"])),
+            ], as: pharmacist)
+        try await capture([event("shipping", 2, whole + "," + Self.destination)], as: maker)
+        try await network.agree()
+        let back = Self.destination.replacing("Pharmacy", with: "Maker")
+        try await capture([event("shipping", 7, whole + "," + back)], as: pharmacist)
+        #expect(try await verdicts(["W1"], pharmacist) == ["already-dispensed"])
+        try await network.agree()
+        let job = try await capture([packing([epc("W3")], into: box(4), 6)], as: maker)
+        #expect(job.shows(#""waitingEvents":1"#, "(00)") && !job.shows("(21)W3"))
     }
 
     private static let destination =

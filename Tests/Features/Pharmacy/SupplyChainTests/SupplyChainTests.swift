@@ -162,8 +162,6 @@ import Testing
 
             let first = #""epcList":["\#(epcs[0])"]"#
             let third = #"["\#(epcs[2])"]"#
-            let recall = event("holding", "OBSERVE", first + #","disposition":"recalled""#)
-            try await maker.capture([recall], fails: "by lot")
             try await pharmacist.capture([
                 event("decommissioning", "DELETE", first + #","disposition":"dispensed""#, hour: 5)
             ])

@@ -18,6 +18,13 @@ struct CapturePlan {
 
         var name: WaitingEvents.Name { .init(key: meaning.key, isRetraction: isRetraction) }
 
+        /// Whether it is a captured shipping or receipt, which may let another member's receipt
+        /// count. After that, no earlier event can take the packs.
+        var passesOn: Bool {
+            !isRetraction && !meaning.event.isOwn
+                && meaning.acts.contains { $0.kind == .ship || $0.kind == .receive }
+        }
+
         /// Declarations, then commissionings, and then the order in which the contract counts.
         var rank: (Int, Int64, Int) {
             let phase = isRetraction ? 0 : meaning.commissioned.isEmpty ? 2 : 1
@@ -52,7 +59,16 @@ struct CapturePlan {
                     isRetraction: isRetraction, hasOriginal: original != nil))
         }
         let declared = try await service.declaredKeys(near: events)
+        var dueMs: [Int64] = []
+        if new.contains(where: \.passesOn) {
+            dueMs = try service.dueEvents(in: plan.state).map(\.timeMs).sorted()
+        }
         for var item in new.sorted(by: { $0.rank < $1.rank }) {
+            let timeMs = item.meaning.timeMs
+            if item.passesOn, let firstMs = dueMs.first, firstMs <= timeMs {
+                try await resumeStored(untilMs: timeMs)
+                dueMs.removeAll { $0 <= timeMs }
+            }
             let position = item.position ?? 0
             let key = item.meaning.key
             if item.isRetraction, item.meaning.isFinal {
@@ -109,8 +125,10 @@ struct CapturePlan {
         try await measureAgain()
     }
 
-    private mutating func resumeStored() async throws {
-        let due = try service.dueEvents(in: plan.state).filter { !settled.contains($0.name) }
+    private mutating func resumeStored(untilMs: Int64 = .max) async throws {
+        let due = try service.dueEvents(in: plan.state).filter {
+            $0.timeMs <= untilMs && !settled.contains($0.name)
+        }
         let stored = try await service.events(at: due.map(\.timeMs))
         let declared = try await service.declaredKeys(near: due.compactMap { stored[$0.name.key] })
         var resumed: [Item] = []
@@ -173,11 +191,13 @@ struct CapturePlan {
         var effects = refusals.merging(skipped) { refusal, _ in refusal }
         var open: [WaitingEvents.Entry] = []
         let isDated = try plan.isDated
+        let activatedMs = try service.factsActivatedMs()
         for item in items {
             var awaited = item.awaited
             var effect = self.effect(ofRetraction: item)
             if !item.isRetraction {
-                let report = try EventReport(item.meaning, by: plan.member, plan.state)
+                let report = try EventReport(
+                    item.meaning, by: plan.member, plan.state, activatedMs: activatedMs)
                 effect = report.effect(isUndated: !isDated && item.hasSteps)
                 try awaited.add(report.inert.map(\.token), in: plan.state)
             }

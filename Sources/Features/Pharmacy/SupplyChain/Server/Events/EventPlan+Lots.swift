@@ -92,7 +92,7 @@ extension EventPlan {
         }
     }
 
-    /// Only the owner's event recalls a lot. Holders use the disposition for their own quarantine.
+    /// Only the owner's event recalls a lot. On packs, the disposition is a hold.
     mutating func recall(_ meaning: EventMeaning) throws {
         let event = meaning.event
         guard event.disposition == "recalled" else { return }
@@ -111,14 +111,6 @@ extension EventPlan {
                 reason.allSatisfy(\.isWhitespace)
                 ? "no reason given" : String(reason.prefix(EventPlan.reasonCharactersMax))
             notes.append(lot)
-        }
-        for unit in try units(event.epcs) {
-            guard let lot = try state.lot(unit.state.lot), lot.recalledMs == 0,
-                try Identifier(lot.product).flatMap(state.product)?.member == member.bytes.field
-            else { continue }
-            throw Refused(
-                reason: "\(unit.epc.label): a recall is by lot; name the lot as an epcClass in "
-                    + "quantityList")
         }
     }
 }

@@ -9,6 +9,8 @@ struct EventReport {
     private(set) var inert: [EventPlan.Unit] = []
     /// Whether it names units of this member without having left facts on them.
     private(set) var lacksFacts = false
+    /// Whether it has left facts on any unit.
+    private(set) var hasFacts = false
     /// Whether facts of it were taken back.
     private(set) var isRetracted = false
     private var done: [String] = []
@@ -17,6 +19,7 @@ struct EventReport {
     private let member: Identifier
     private let state: StateOverlay
 
+    static let undated = "it counted when it arrived, and cannot be corrected"
     /// Units that an effect names for one fault.
     private static let namedMax = 10
     private static let verbs: [WirePackFact.Kind: String] = [
@@ -29,12 +32,24 @@ struct EventReport {
         .quarantined: "quarantined", .damaged: "marked as damaged", .stolen: "marked as stolen",
     ]
 
-    init(_ meaning: EventMeaning, by member: Identifier, _ state: StateOverlay) throws {
+    /// - Parameter activatedMs: since when the ledger keeps dated facts.
+    init(_ meaning: EventMeaning, by member: Identifier, _ state: StateOverlay, activatedMs: Int64)
+        throws
+    {
         self.member = member
         self.state = state
         remarks = meaning.remarks
         try addLots(of: meaning)
         for act in meaning.acts { try add(act, of: meaning) }
+        let measured = meaning.acts.filter { $0.kind == .warm }.flatMap(\.epcs)
+        if meaning.event.readings.contains(where: { $0.startMs < activatedMs }),
+            try measured.contains(where: { try EventPlan.Unit($0, state)?.isPack == false })
+        {
+            remarks.append(
+                "packs that left a container before the activation of version "
+                    + "\(Packs.factsVersion) of the contract packs are not known; hold them by hand"
+            )
+        }
         let calledFit = try meaning.calledFit.compactMap { try EventPlan.Unit($0, state)?.token }
         if try contents(of: calledFit, in: meaning).contains(where: { $0.1.isHeld }) {
             remarks.append("the hold stays; only the step inspecting ends a quarantine")
@@ -48,7 +63,7 @@ struct EventReport {
     func effect(isUndated: Bool) -> EventEffect {
         var done = done
         if isUndated, done.isEmpty {
-            done = ["it counted when it arrived, and cannot be corrected"]
+            done = [Self.undated]
         }
         let result: EventEffect.Result =
             !missing.isEmpty ? .waiting : done.isEmpty ? .noEffect : .applied
@@ -93,17 +108,22 @@ struct EventReport {
         for (unit, outcome) in zip(
             units, try state.outcomes(of: id, by: member, on: units.map(\.token)))
         {
+            if outcome != .absent { hasFacts = true }
             if outcome == .retracted { isRetracted = true }
             switch outcome {
             case .applied: applied.append(unit)
             case .already, .retracted: idle.append("\(unit.epc.label): it already was as it says")
             case .absent where act.kind == .warm:
+                guard try Packs.keepsFacts(state) else { continue }
                 idle.append("no reading left the range of a pack that was there at its time")
             case .absent where !unit.state.members.contains(member): foreign.append(unit.epc)
             case .absent: lacksFacts = lacksFacts || act.kind != .release
             case .inert(let reason):
-                let words =
-                    "\(unit.epc.label): at that time, \(Packs.explain(reason) ?? "\(reason)")"
+                var epc = unit.epc
+                if inert.count == before, let container = try hindering(act, reason, in: meaning) {
+                    epc = container
+                }
+                let words = "\(epc.label): at that time, \(Packs.explain(reason) ?? "\(reason)")"
                 // No missing event explains these, since a reading may follow a hand-over, a
                 // release a theft, and a decommissioning a sale.
                 if act.kind == .warm || act.kind == .release
@@ -122,7 +142,24 @@ struct EventReport {
             return
         }
         done.append("\(verb) \(Counted.text(applied.count, "unit"))")
-        if [.ship, .dispense, .release].contains(act.kind) { try addFaults(applied, in: meaning) }
+        if act.writeOff == "recalled", meaning.recalled.isEmpty {
+            remarks.append("it recalls no lot; for that, the owner names the lot in quantityList")
+        }
+        if [.ship, .receive, .dispense, .release].contains(act.kind) {
+            try addFaults(applied, in: meaning)
+        }
+    }
+
+    /// The container of a packing, if the reason why the packing does not count lies with it.
+    private mutating func hindering(
+        _ act: EventMeaning.Act, _ reason: RefusalReason, in meaning: EventMeaning
+    ) throws -> EPC? {
+        guard act.kind == .pack, let epc = act.container,
+            let token = try EventPlan.Unit(epc, state)?.token,
+            let then = try contents(of: [token], in: meaning).first(where: { $0.0 == token })?.1
+        else { return nil }
+        if reason == .packNotHeld, Identifier(then.holder) != member { return epc }
+        return reason == .packInTransit && Identifier(then.recipient) != nil ? epc : nil
     }
 
     /// Names the packs that were not genuine at the event's time, or else their containers.
@@ -201,4 +238,9 @@ struct EventReport {
 
 extension EventEffect {
     static let declared = EventEffect(.retracted, "it was declared an error, and does not count")
+    static let unrecorded = EventEffect(
+        .noEffect,
+        "none is on record, since it is from before the activation of version "
+            + "\(Packs.factsVersion) of the contract packs; whatever it did then stays; if the "
+            + "packs do not show it, send it with a new eventID after the activation")
 }

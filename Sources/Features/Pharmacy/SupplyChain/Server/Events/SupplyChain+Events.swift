@@ -56,7 +56,9 @@ extension SupplyChain {
             if isDeclared { return .declared }
             return EventEffect(.noEffect, "this node has no copy of its channel")
         }
-        let report = try EventReport(meaning, by: member, on(home).sharedOverlay)
+        let activatedMs = try on(home).factsActivatedMs()
+        let report = try EventReport(
+            meaning, by: member, on(home).sharedOverlay, activatedMs: activatedMs)
         if isDeclared {
             guard report.lacksFacts else { return .declared }
             return EventEffect(.retracted, "it was declared an error; \(Self.undatedStays)")
@@ -64,9 +66,22 @@ extension SupplyChain {
         if entry != nil, report.lacksFacts {
             return EventEffect(.waiting, "what it waited for has arrived, and it is next")
         }
-        let effect = report.effect(isUndated: report.lacksFacts)
+        if meaning.event.recordTimeMs < activatedMs, !meaning.acts.isEmpty, !report.hasFacts {
+            // A command had its effect or was refused, unless it was a reading.
+            let isCertain = meaning.event.isOwn && !meaning.acts.contains { $0.kind == .warm }
+            return isCertain ? EventEffect(.applied, EventReport.undated) : .unrecorded
+        }
+        let effect = report.effect(isUndated: false)
         guard effect.result == .waiting, entry == nil, report.inert.isEmpty else { return effect }
         return EventEffect(.noEffect, effect.detail + "; it does not wait any longer")
+    }
+
+    /// Since when its ledger keeps dated facts; `Int64.max` if it does not yet.
+    func factsActivatedMs() throws -> Int64 {
+        guard try Packs.keepsFacts(sharedOverlay) else { return .max }
+        let height = try ContractVersions.table(records.state.overlay).begun.last
+        let activatedMs = try height.flatMap(ledgers.main.reader.header)?.timeMs ?? 0
+        return Int64(clamping: activatedMs)
     }
 
     /// Captures the error declaration of a stored event.
@@ -120,13 +135,12 @@ extension SupplyChain {
             guard !event.isErrorDeclaration else { return false }
             guard !declared.isEmpty, declared.contains(event.key) else { return true }
             let meaning = EventMeaning(event)
-            let state = try on(ledgers.require(event.channel)).sharedOverlay
+            let home = try on(ledgers.require(event.channel))
             guard meaning.commissioned.isEmpty else { return false }
-            guard try Packs.keepsFacts(state) else { return true }
-            let height = try ContractVersions.table(records.state.overlay).begun.last
-            let activatedMs = try height.flatMap(ledgers.main.reader.header)?.timeMs ?? 0
+            let activatedMs = try home.factsActivatedMs()
             return try event.recordTimeMs < activatedMs
-                && !EventReport(meaning, by: member, state).isRetracted
+                && !EventReport(meaning, by: member, home.sharedOverlay, activatedMs: activatedMs)
+                    .isRetracted
         }
     }
 
