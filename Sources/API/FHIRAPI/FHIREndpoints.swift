@@ -86,7 +86,7 @@ package enum FHIREndpoints: EndpointProvider {
         Endpoint(
             .delete, "/fhir/{type}/{id}", name: "delete", permission: authors, traits: changing,
             documentation: .write("Deletes a resource.", body: [], statuses: [200, 204])
-        ) { try await FHIRHandler($0).checked { try await $0.delete() } },
+        ) { try await FHIRHandler($0).delete() },
         Endpoint(
             .get, "/fhir/{type}/{id}/_history", name: "history", permission: readers,
             traits: reading, documentation: .versions("The versions of a resource, newest first.")
@@ -114,7 +114,7 @@ package enum FHIREndpoints: EndpointProvider {
             traits: changing,
             documentation: .write(
                 "Deletes the resource that the query matches.", body: [], statuses: [200, 204])
-        ) { try await FHIRHandler($0).checked { try await $0.delete() } },
+        ) { try await FHIRHandler($0).delete() },
         Endpoint(
             .get, "/fhir/_history", name: "systemHistory", permission: readers, traits: reading,
             documentation: .versions("The versions of all resources, newest first.")

@@ -19,7 +19,7 @@ package enum PrescriptionsFeature: NodeFeature, ContractProvider {
 
     package static let requiredServices: [any Sendable.Type] = [
         Eraser.self, FormularyStore.self, MemberCalls.self, ShareExchange.self, SupplyChain.self,
-        TermStore.self,
+        TermStore.self, UnfitDispenses.self,
     ]
 
     package static func open(_ context: NodeContext) throws {

@@ -22,13 +22,6 @@ package enum WriteRules {
     @TaskLocal fileprivate static var current: [(types: Set<String>?, rule: Rule)] = []
 
     static func check(_ write: PlannedWrite) throws {
-        if write.sidecar.form == .tombstone {
-            // Only rules that name the type get a deletion, as `{"deleted": "Type/id"}`.
-            let reference = "\(write.sidecar.type)/\(write.sidecar.fhirID)"
-            for (types, rule) in current where types?.contains(write.sidecar.type) == true {
-                try rule(try JSONDocument(parsing: JSONObject(["deleted": reference]).bytes).root)
-            }
-        }
         guard write.satisfiedBy == nil, write.sidecar.form == .fhirJSON else { return }
         for (types, rule) in current where types?.contains(write.sidecar.type) != false {
             try rule(try write.served())

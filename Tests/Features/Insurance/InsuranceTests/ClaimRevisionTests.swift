@@ -126,9 +126,6 @@ import Testing
         let claim = try await stage.submit(body)
         try await stage.patient.step(claim.path + "/dispute")
         #expect(try await stage.clerk.status(claim.path + "/cancellation") == 409)
-        let deletion = try await stage.hospital.administrator.send(
-            "DELETE", "/fhir/Claim/\(claim.id)")
-        #expect(deletion.status == 409)
         try await stage.officer.step(claim.path + "/decision", #"{"approve":false}"#)
         #expect(try await stage.submit(body).codes.contains("duplicate"))
     }

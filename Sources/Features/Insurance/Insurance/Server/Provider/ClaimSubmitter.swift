@@ -225,7 +225,8 @@ struct ClaimSubmitter: InsurancePart {
 
     /// Whether two Claims name the same Patient, or two that were merged.
     private func isSamePatient(_ earlier: JSONView, _ claim: JSONView) throws -> Bool {
-        let (old, new) = (earlier.reference("patient"), claim.reference("patient"))
+        let old = earlier.reference("patient")
+        let new = claim.reference("patient")
         guard old?.literal != new?.literal else { return true }
         guard let id = new?.id(ofType: "Patient"),
             let patient = try records.index.found(type: "Patient", fhirID: id)
@@ -309,14 +310,7 @@ struct ClaimSubmitter: InsurancePart {
             throw NodeError(.unavailable, "a payment on this claim is not final yet")
         }
         var writes = [try store.file(name, report, keys: report.searchKeys)]
-        func add(_ type: String, _ json: [UInt8]) {
-            writes.append(.init(type: type, id: view.id, json: json, like: claim.sidecar))
-        }
-        if let adjudication = view.adjudication {
-            let resources = try view.resources()
-            add("ClaimResponse", resources.claimResponse(adjudication).bytes)
-            add("ExplanationOfBenefit", resources.explanationOfBenefit(adjudication).bytes)
-        }
+        writes += try answers(to: claim, view)
         if entry.status == .cancelled {
             try await insurance.disclosures.end(topic: claim.row.record, because: "claim-cancelled")
             if let write = try await insurance.follower.cancellation(of: claim.row.record) {
@@ -329,5 +323,18 @@ struct ClaimSubmitter: InsurancePart {
         }
         recorded(view)
         return report
+    }
+
+    /// The ClaimResponse and the ExplanationOfBenefit of a claim that is decided.
+    private func answers(to claim: StoredVersion, _ view: ClaimView) throws -> [CaseStore.Write] {
+        guard let adjudication = view.adjudication else { return [] }
+        let resources = try view.resources()
+        let response = resources.claimResponse(adjudication).bytes
+        let explanation = resources.explanationOfBenefit(adjudication).bytes
+        return [
+            .init(type: "ClaimResponse", id: view.id, json: response, like: claim.sidecar),
+            .init(
+                type: "ExplanationOfBenefit", id: view.id, json: explanation, like: claim.sidecar),
+        ]
     }
 }

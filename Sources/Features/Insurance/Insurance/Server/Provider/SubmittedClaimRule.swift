@@ -30,20 +30,7 @@ struct SubmittedClaimRule: InsurancePart, WriteRuleSource {
 
     func writeRule() -> WriteRules.Rule? { { try check($0) } }
 
-    /// Deleting a Claim must not get around a dispute.
-    private func checkDeletion(of reference: String) throws {
-        guard reference.hasPrefix("Claim/"),
-            let (_, entry) = try ledger.find(reference, isPolicy: false),
-            ledger.isOwn(entry.member), entry.wasDisputed, entry.status != .cancelled,
-            try !ledger.isErased(entry)
-        else { return }
-        try ledger.requireCancellable(entry)
-    }
-
     private func check(_ resource: JSONView) throws {
-        if resource.resourceType == nil, let reference = resource["deleted"]?.string {
-            return try checkDeletion(of: reference)
-        }
         guard let type = resource.resourceType, let id = resource["id"]?.string,
             let (_, entry) = try ledger.find(id, isPolicy: false), ledger.isOwn(entry.member)
         else { return }
