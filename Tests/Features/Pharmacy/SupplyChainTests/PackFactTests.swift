@@ -211,6 +211,20 @@ import Testing
         }
     }
 
+    @Test func neitherDamageNorAWriteOffIsReleased() throws {
+        var damaged = try stocked()
+        var damage = Self.theft(of: ["0"])
+        damage.fact.hold = .damaged
+        #expect(try damaged.apply(by: 0) { $0.record = damage } == nil)
+        #expect(try damaged.record(.release, Self.pack, minute: 2, isStrict: true) == .packDamaged)
+
+        var disposed = try stocked()
+        #expect(try disposed.record(.hold, Self.pack, minute: 1, subject: Self.pack) == nil)
+        let release = try disposed.record(.release, Self.pack, minute: 2, isStrict: true)
+        #expect(release == .packWrittenOff)
+        #expect(try disposed.verdict(Self.pack) == .quarantined)
+    }
+
     private static func theft(of serials: [String]) -> WireRecordFact {
         var record = WireRecordFact()
         record.units = Data(serials.flatMap(PackLedger.pack))
