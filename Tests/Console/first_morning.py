@@ -104,7 +104,8 @@ class FirstMorning(Desk):
     def settle(self) -> None:
         self.go("Cash desk")
         self.click("Mere Tane")
-        self.type("price-1", "0.50")
+        self.type("price-1", "7.50")
+        self.type("count-1", "1")
         self.look("invoice", "Amoxicillin")
         self.click("Issue invoice")
         self.see("Total: 47.50 NZD")
